@@ -69,6 +69,15 @@ func TestEveryBroker(t *testing.T) {
 	}
 }
 
+// TestReadsBetweenWakeUps: on a slow node, the timer of a source fires again before the driver has loaded its state.
+func TestReadsBetweenWakeUps(t *testing.T) {
+	f := newFixture(t, brokertest.NewNATS(t), "slow")
+	f.wakes.Store(true)
+	f.send(texts(0, 10)...)
+	f.create(f.def)
+	f.has(10)
+}
+
 func texts(from, to int) (all []string) {
 	for i := from; i < to; i++ {
 		all = append(all, fmt.Sprint("m", i))

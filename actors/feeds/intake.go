@@ -115,11 +115,6 @@ func (w *intake) consume(ctx context.Context) error {
 		if err := w.progress(ctx); err != nil {
 			return err
 		}
-		select {
-		case <-w.Changed():
-			return nil
-		default:
-		}
 		fetching, cancel := context.WithTimeout(ctx, brokerWithin)
 		n := min(w.size, w.state.Def.Batch)
 		all, err := w.consumer.Fetch(fetching, n)
@@ -142,6 +137,11 @@ func (w *intake) consume(ctx context.Context) error {
 			}
 		}
 		w.Succeeded()
+		select { // only after a fetch: the source's timer may fire faster than a busy node loads the state
+		case <-w.Changed():
+			return nil
+		default:
+		}
 	}
 }
 

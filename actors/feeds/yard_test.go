@@ -108,6 +108,7 @@ type yard struct {
 
 	answered  chan struct{} // closed when tasks end
 	connected atomic.Int64  // open consumers
+	wakes     atomic.Bool   // the timer of source s fires whenever its driver reads the clock
 	noModel   atomic.Bool   // the cluster refuses the task of a definition
 }
 
@@ -161,7 +162,13 @@ func newYard(t *testing.T) *yard {
 	y.router = shards.Router()
 	y.answered = make(chan struct{})
 	y.feeds = feeds.New(feeds.Options{
-		Router: y.router, Submit: y.submit, Ended: y.ended, Jitter: func() float64 { return 0 }, Now: now, Log: log,
+		Router: y.router, Submit: y.submit, Ended: y.ended, Jitter: func() float64 { return 0 }, Log: log,
+		Now: func() time.Time {
+			if y.wakes.Load() {
+				_, _ = y.router.Ask(t.Context(), feeds.Key("s"), cluster.Wake{})
+			}
+			return now()
+		},
 		Check: func(context.Context, *feed.SourceDefinition) error {
 			if y.noModel.Load() {
 				return errNoModel
