@@ -24,6 +24,7 @@ import (
 //	LOCK       the process that has it open
 //	meta.json  what it is: identity
 //	applied    how far each shard was applied: marks
+//	verified   hashes of verified tables: tableSums
 //	raft/      dragonboat's log of all groups
 //	store/     Badger's files
 const (
@@ -235,22 +236,13 @@ func (d *dataDir) rename(host string) error {
 	if d.Host == host {
 		return nil
 	}
-	flag := filepath.Join(d.raft(), "dragonboat.ds")
+	flag := filepath.Join(d.raft(), raftStatusName)
 	if _, err := os.Stat(flag); err != nil && !d.Complete { // dragonboat was never here
 		d.Host = host
 		return d.save()
 	}
-	var s raftpb.RaftDataStatus
-	if err := recovered(func() error { return readFlag(flag, &s) }); err != nil {
+	if err := changeRaftStatus(d.raft(), func(s *raftpb.RaftDataStatus) { s.Hostname = host }); err != nil {
 		return err
-	}
-	s.Hostname = host
-	data, err := s.Marshal()
-	if err != nil {
-		return dirFault(flag, err)
-	}
-	if err := ReplaceFile(flag, append(flagSum(data), data...)); err != nil {
-		return dirFault(flag, err)
 	}
 	from, to := filepath.Join(d.raft(), d.Host), filepath.Join(d.raft(), host)
 	if _, err := os.Stat(from); err == nil {

@@ -31,10 +31,9 @@ type groups struct {
 }
 
 const (
-	tick         = 20 // ms: the unit of all timeouts of Raft
-	electionRTT  = 20 // ticks without a leader until an election
-	heartbeatRTT = 2  // ticks
-	execShards   = 16 // workers of Raft steps; for the life of the data
+	tick         = 40 // ms: the unit of all timeouts of Raft
+	electionRTT  = 10 // ticks without a leader until an election
+	heartbeatRTT = 1  // ticks; so the heartbeats of all groups leave together
 
 	// raftMemoryMax bounds what one group holds in memory of entries that are not
 	// applied; above it Propose is refused.
@@ -61,14 +60,12 @@ func openGroups(dir string, s *store) (g *groups, err error) {
 		MaxSendQueueSize:    queueBytesMax,
 		MaxReceiveQueueSize: queueBytesMax,
 	}
-	// One log for all groups: one sync serves many of them. Both numbers of workers that
-	// the log depends on are for the life of the data.
+	// One log for all groups: one sync serves many of them. The number of logs is for the life of the data.
 	c.Expert.LogDB = config.GetTinyMemLogDBConfig()
 	c.Expert.LogDB.Shards = 1
 	c.Expert.LogDB.KVMaxBytesForLevelBase = 64 << 20
 	c.Expert.LogDB.KVWriteBufferSize = 16 << 20 // grows from 256 KiB; the smaller, the more often the log is rewritten
 	c.Expert.Engine = config.GetDefaultEngineConfig()
-	c.Expert.Engine.ExecShards = execShards
 	c.Expert.Engine.CommitShards = uint64(o.ApplyWorkers)
 	c.Expert.Engine.ApplyShards = uint64(o.ApplyWorkers)
 	c.Expert.Engine.SnapshotShards = 2 // of the node's own they write a few hundred bytes
@@ -76,7 +73,7 @@ func openGroups(dir string, s *store) (g *groups, err error) {
 	c.Expert.TransportFactory = g.transport
 	c.Expert.NodeRegistryFactory = g.registry
 	routeRaftLogs(o.Logger)
-	if err := recovered(func() (err error) { g.host, err = dragonboat.NewNodeHost(c); return err }); err != nil {
+	if g.host, err = newRaftHost(c); err != nil {
 		g.transport.Close() // NewNodeHost may have failed before it was started
 		return nil, err
 	}
