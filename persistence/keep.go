@@ -81,7 +81,15 @@ func (k *keeper) due(g *growth) bool {
 	return g.bytes > uint64(k.s.opts.LogBytes) || g.applied-g.cutAt > uint64(k.s.opts.LogEntries)
 }
 
-func (k *keeper) start() { k.wg.Go(k.run) }
+func (k *keeper) start() {
+	k.wg.Go(k.run)
+	sums := tableSummer{dir: k.s.dir.path, options: k.s.badger.Opts()}
+	k.wg.Go(func() {
+		sums.run(k.stop, func(err error) {
+			k.log.Debug("hashes of tables were not saved: the next start takes longer", "err", err)
+		})
+	})
+}
 
 func (k *keeper) close() {
 	k.once.Do(func() { close(k.stop) })

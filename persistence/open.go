@@ -150,7 +150,7 @@ func (s *store) verify() (log map[int]logged, lost []string, err error) {
 	if !s.dir.Complete {
 		return nil, nil, nil
 	}
-	for _, name := range []string{"dragonboat.ds", "NODEHOST.ID"} {
+	for _, name := range []string{raftStatusName, "NODEHOST.ID"} {
 		if err := readFlag(filepath.Join(s.dir.raft(), name), nil); err != nil {
 			return nil, nil, err
 		}
@@ -158,7 +158,7 @@ func (s *store) verify() (log map[int]logged, lost []string, err error) {
 	var wg sync.WaitGroup
 	var logErr, storeErr error
 	wg.Go(func() { log, logErr = verifyLog(s.dir.logDir(s.dir.Host), s.dir.logged) })
-	wg.Go(func() { lost, storeErr = verifyStore(s.dir.store(), s.opts, c) })
+	wg.Go(func() { lost, storeErr = verifyStore(s.dir.store(), s.opts, c, readTableSums(s.dir.path)) })
 	wg.Wait()
 	return log, lost, errors.Join(logErr, storeErr)
 }

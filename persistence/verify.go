@@ -6,11 +6,13 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/table"
@@ -39,8 +41,8 @@ func corrupt(path string, format string, args ...any) error {
 
 // verifyStore checks the files of a Badger directory that was used before. lost are logs that Badger must not read: they
 // follow a gap, or are empty.
-func verifyStore(dir string, o Options, c *ciphers) (lost []string, err error) {
-	newest, err := verifyTables(dir, o, c)
+func verifyStore(dir string, o Options, c *ciphers, known tableSums) (lost []string, err error) {
+	newest, err := verifyTables(dir, o, c, known)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +90,7 @@ func fileNumber(path string) int {
 
 // verifyTables reads every table that MANIFEST names and returns the newest
 // transaction in them. A table is mapped only while it is read.
-func verifyTables(dir string, o Options, c *ciphers) (newest uint64, err error) {
+func verifyTables(dir string, o Options, c *ciphers, known tableSums) (newest uint64, err error) {
 	tables, err := readManifest(dir, badgerOptions(dir, o))
 	if err != nil {
 		return 0, err
@@ -100,14 +102,9 @@ func verifyTables(dir string, o Options, c *ciphers) (newest uint64, err error) 
 	for range 2 {
 		wg.Go(func() {
 			for id := range work {
-				path := table.NewFilename(id, dir)
-				var at uint64
-				err := guard(path, func() (err error) {
-					at, err = verifyTable(path, tables[id], c)
-					return err
-				})
+				found, err := verifyTable(table.NewFilename(id, dir), tables[id], c, known[id])
 				mu.Lock()
-				newest = max(newest, at)
+				newest = max(newest, found.newest)
 				errs = append(errs, err)
 				mu.Unlock()
 			}
@@ -145,16 +142,17 @@ func verifyLive(db *badger.DB, stop <-chan struct{}) error {
 		}
 		path := table.NewFilename(t.ID, dir)
 		coded.KeyID = keys[t.ID].KeyID
-		err := guard(path, func() error { _, err := verifyTable(path, coded, c); return err })
-		if _, gone := os.Stat(path); err != nil && gone == nil {
+		_, err := verifyTable(path, coded, c, 0)
+		if err != nil && slices.ContainsFunc(db.Tables(), func(now badger.TableInfo) bool { return now.ID == t.ID }) {
 			return err
 		}
 	}
 	return nil
 }
 
-// guard names the file in whatever goes wrong in f, a panic too.
+// guard names the file in whatever goes wrong in f, a panic too. So it does for a read of a mapped file that Badger has truncated to delete it.
 func guard(path string, f func() error) error {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	err := recovered(f)
 	var known *fault.Error
 	if err == nil || errors.As(err, &known) && known.Key == path {
@@ -165,26 +163,41 @@ func guard(path string, f func() error) error {
 
 const memLogHeader = 20 // bytes
 
-// verifyTable walks all entries, which checks the index and every block on the way.
-func verifyTable(path string, coded badger.TableManifest, c *ciphers) (newest uint64, err error) {
+// verified describes a table without damage.
+type verified struct {
+	newest uint64 // transaction
+	sum    uint64 // hash of its file
+}
+
+// verifyTable checks a table. known is its entry in tableSums, or 0.
+func verifyTable(path string, coded badger.TableManifest, c *ciphers, known uint64) (found verified, err error) {
+	err = guard(path, func() (err error) { found, err = walkTable(path, coded, c, known); return err })
+	return found, err
+}
+
+// walkTable walks all entries of an unknown file, which checks the index and every block on the way.
+func walkTable(path string, coded badger.TableManifest, c *ciphers, known uint64) (found verified, err error) {
 	f, err := z.OpenMmapFile(path, os.O_RDONLY, 0)
 	if err != nil {
-		return 0, err
+		return found, err
 	}
 	defer f.Close(-1) // unmaps; DecrRef on the table would delete the file
 	if len(f.Data) == 0 {
-		return 0, errors.New("the file is empty")
+		return found, errors.New("the file is empty")
 	}
 	o := table.Options{ReadOnly: true, ChkMode: options.OnBlockRead, BlockSize: 4 << 10, Compression: coded.Compression}
 	if o.DataKey, err = c.of(coded.KeyID); err != nil {
-		return 0, err
+		return found, err
 	}
 	if o.DataKey != nil {
 		o.IndexCache = c.index
 	}
 	t, err := table.OpenTable(f, o)
 	if err != nil {
-		return 0, err
+		return found, err
+	}
+	if found = (verified{newest: t.MaxVersion(), sum: xxhash.Sum64(f.Data)}); found.sum == known {
+		return found, nil
 	}
 	it := t.NewIterator(table.NOCACHE)
 	defer it.Close()
@@ -193,9 +206,9 @@ func verifyTable(path string, coded badger.TableManifest, c *ciphers) (newest ui
 		n++
 	}
 	if n != t.KeyCount() { // the iterator ends at a bad block without a word
-		return 0, errors.New("a block has a wrong checksum")
+		return found, errors.New("a block has a wrong checksum")
 	}
-	return t.MaxVersion(), nil
+	return found, nil
 }
 
 // readMemLog returns the first and last whole transaction of a memtable's log. It
