@@ -15,6 +15,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/supervise"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -76,7 +77,7 @@ func New(o Options) (*actor.Props, error) {
 		o.Quota = unlimited{}
 	}
 	next := lives(o)
-	return actor.PropsFromProducer(supervise.Guard(func() actor.Actor { return next() })), nil
+	return actor.PropsFromProducer(supervise.Guard(func() actor.Actor { return next() }), actor.WithDispatcher(cluster.Dispatcher)), nil
 }
 
 // lives returns what makes the lives of one dispatcher.
@@ -108,10 +109,10 @@ func (b *Dispatcher) Receive(c actor.Context) {
 		}
 		b.Resync() // all, again: a dispatcher that crashed knows nothing else
 	case *Credit:
-		s := b.slots[m.Engine.String()]
+		s := b.slots[m.Engine.Id]
 		if s == nil {
-			s = &slot{sent: m.Taken, owed: b.hands.of(m.Engine.String())}
-			b.slots[m.Engine.String()] = s
+			s = &slot{sent: m.Taken, owed: b.hands.of(m.Engine.Id)}
+			b.slots[m.Engine.Id] = s
 			b.order = append(b.order, s)
 		}
 		s.Credit = *m
@@ -152,7 +153,7 @@ func (b *Dispatcher) Receive(c actor.Context) {
 	case *Visit:
 		b.visit(c, m.Work)
 	case *Ended:
-		b.spent(b.hands[m.Engine.String()], m.Spent)
+		b.spent(b.hands[m.Engine.Id], m.Spent)
 	case *actor.Stopping, *actor.Restarting:
 		b.stop()
 		return
@@ -189,7 +190,7 @@ func giveBack(works []*task.Work, reason string) {
 
 // gone forgets an engine. What was claimed for it and not sent goes back; what it had runs on, and counts until it has ended, or runs into its lease.
 func (b *Dispatcher) gone(m *Gone) {
-	pid := m.Engine.String()
+	pid := m.Engine.Id
 	if s := b.slots[pid]; s != nil { // else it never offered anything, or said so before
 		giveBack(s.works, "engine "+s.Name+" stopped")
 		b.unspent(s.works)
@@ -262,7 +263,7 @@ func (b *Dispatcher) claimed(m *claimed) {
 	switch {
 	case m.over:
 		giveBack(m.works, "the shard moved")
-	case b.slots[m.slot.Engine.String()] != m.slot: // nobody is there to take them
+	case b.slots[m.slot.Engine.Id] != m.slot: // nobody is there to take them
 		b.settle(m, nil)
 		giveBack(m.works, "engine "+m.slot.Name+" stopped")
 	default:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
+	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -69,7 +70,7 @@ func (w *Worker) start(c actor.Context, r *run) {
 	}
 	self, root, serves := c.Self(), c.ActorSystem().Root, w.models
 	r.batch = w.batches[r.Work]
-	go func() {
+	cluster.Dispatcher.Schedule(func() {
 		answer, asked, err := w.ask(r, serves)
 		m := ran{of: w, run: r, used: answer.PromptTokens + answer.OutputTokens, said: answer.OutputTokens, asked: asked, trial: trial, err: err}
 		switch {
@@ -96,7 +97,7 @@ func (w *Worker) start(c actor.Context, r *run) {
 		}
 		w.end(r, answer, err)
 		root.Send(self, acked{w})
-	}()
+	})
 }
 
 // ask does what needs the slot. asked tells whether the engine is what err is about.

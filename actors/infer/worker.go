@@ -77,6 +77,7 @@ type Worker struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	timer    *time.Timer
+	wakes    time.Time // when timer fires; zero after that
 }
 
 type (
@@ -129,7 +130,7 @@ func NewWorker(o WorkerOptions) (*actor.Props, error) {
 		w.bound()
 		w.ctx, w.cancel = context.WithCancel(context.Background())
 		return w
-	})), nil
+	}), actor.WithDispatcher(cluster.Dispatcher)), nil
 }
 
 // bound begins with all of Concurrency.
@@ -194,6 +195,7 @@ func (w *Worker) Receive(c actor.Context) {
 	case *dispatch.Forgotten:
 		w.leave.forgotten = true
 	case wakeUp:
+		w.wakes = time.Time{}
 	case *actor.Stopping, *actor.Restarting:
 		w.stop(c)
 		return
@@ -320,8 +322,12 @@ func (w *Worker) wake(c actor.Context, now time.Time, models time.Duration) {
 		}
 	}
 	if w.timer != nil {
+		if w.wakes.After(now) && !w.wakes.After(at) {
+			return // an early wake-up sets the timer again
+		}
 		w.timer.Stop()
 	}
+	w.wakes = at
 	self, root := c.Self(), c.ActorSystem().Root
 	w.timer = time.AfterFunc(max(at.Sub(now), time.Millisecond), func() { root.Send(self, wakeUp{}) })
 }
