@@ -92,12 +92,14 @@ type aim struct {
 // aims has the design's numbers, by benchmark and figure. They are meant for 2 cores; the ones of waiting for
 // 1,000,000 tasks.
 var aims = map[string]map[string]aim{
-	Submit32: {figSubmits: {25_000, more}},
-	Bulk:     {figTasks: {100_000, more}},
-	Drain:    {figTasks: {30_000, more}},
+	Submit1:      {figSubmits: {3_000, more}},
+	Submit32:     {figSubmits: {8_000, more}},
+	SubmitShared: {figTasks: {30_000, more}},
+	Bulk:         {figTasks: {80_000, more}},
+	Drain:        {figTasks: {25_000, more}},
 	StartLatency: {
-		figStartedP50: {2, less},
-		figStartedP99: {10, less},
+		figStartedP50: {1, less},
+		figStartedP99: {3, less},
 	},
 	Utilisation: {figBusy: {97, more}},
 	Waiting: {

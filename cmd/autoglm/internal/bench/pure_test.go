@@ -84,7 +84,7 @@ func TestMergeTakesMedianAndRange(t *testing.T) {
 	require.Equal(t, []float64{200, 100, 300}, []float64{r.Value, r.Min, r.Max})
 	require.Equal(t, &Latency{Count: 30, P50: 2, P99: 9, Max: 10}, r.Latency)
 	require.Equal(t, []float64{2, 0.5}, []float64{*r.NodeCores, *r.ClientCores})
-	require.Equal(t, []float64{25_000, 200.0 / 25_000}, []float64{*r.Aim, *r.Ratio})
+	require.Equal(t, []float64{8_000, 200.0 / 8_000}, []float64{*r.Aim, *r.Ratio})
 	require.Nil(t, rows[1].Aim)
 	require.Nil(t, rows[1].Latency)
 	require.InDelta(t, 1e6*2/200, *r.NodeMicros, 1e-9)
