@@ -53,20 +53,27 @@ func (d *SmallDisks) Args() []string {
 }
 
 // Fill takes the room of a node's disk until only left bytes are free.
-func (d *SmallDisks) Fill(i int, left int64) error {
-	var st unix.Statfs_t
-	if err := unix.Statfs(d.paths[i], &st); err != nil {
-		return err
-	}
-	take := int64(st.Bavail)*st.Bsize - left
-	if take <= 0 {
-		return nil
-	}
+// It measures again after each step, because the node writes meanwhile.
+func (d *SmallDisks) Fill(i int, left int64) (err error) {
+	const step = 16 << 20 // bytes
 	f, err := os.Create(filepath.Join(d.paths[i], ballast))
 	if err != nil {
 		return err
 	}
-	return errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, take), f.Close())
+	defer func() { err = errors.Join(err, f.Close()) }()
+	for size := int64(0); ; size += step {
+		var st unix.Statfs_t
+		if err := unix.Statfs(d.paths[i], &st); err != nil {
+			return err
+		}
+		take := min(int64(st.Bavail)*st.Bsize-left, step)
+		if take <= 0 {
+			return nil
+		}
+		if err := unix.Fallocate(int(f.Fd()), 0, size, take); err != nil || take < step {
+			return err
+		}
+	}
 }
 
 // Free gives the room back.

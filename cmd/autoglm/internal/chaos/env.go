@@ -208,10 +208,13 @@ func (e *Env) Heal(ctx context.Context) error {
 func (e *Env) Settled(ctx context.Context) error {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	for {
-		why := e.unsettled(ctx)
-		if why == "" {
+	for why := ""; ; {
+		now := e.unsettled(ctx)
+		if now == "" {
 			return nil
+		}
+		if why == "" || ctx.Err() == nil { // after the deadline, every node seems not to answer
+			why = now
 		}
 		select {
 		case <-ctx.Done():
