@@ -332,9 +332,11 @@ const failedShown = 3 // of the tasks that failed, with their histories
 
 const finalReaders = 4 // of the tasks at the end, at once
 
-// finals waits until every task has ended, in EndMax for all together.
+const finalRead = 30 * time.Millisecond // allowed for reading one task and its history
+
+// finals waits until every task has ended, in EndMax for all together plus the time to read them.
 func (r *runner) finals(ctx context.Context, ids []string) map[string]Final {
-	ctx, cancel := context.WithTimeout(ctx, r.o.EndMax)
+	ctx, cancel := context.WithTimeout(ctx, r.o.EndMax+time.Duration(len(ids))*finalRead)
 	defer cancel()
 	var mu sync.Mutex
 	finals := map[string]Final{}
