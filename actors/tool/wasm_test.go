@@ -73,6 +73,9 @@ func call(w *Wasm, within time.Duration, c task.Call, input string) (string, err
 }
 
 func TestAFunctionIsRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles modules: ten times slower with the race detector")
+	}
 	w, _ := shelved(t, nil)
 	require.NoError(t, w.Ready(t.Context(), &infer.Request{Tool: &task.Call{Module: "main", MemoryMB: task.WasmMemory}}))
 	require.Len(t, w.machines.by, 1, "before it is called")
