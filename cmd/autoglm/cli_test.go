@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -83,8 +84,13 @@ func TestScripts(t *testing.T) {
 	})
 }
 
+// oneSecured lets one such node run at a time: the start of protoactor's remote replaces a global logger of gRPC.
+var oneSecured sync.Mutex
+
 // secured starts a node of a cluster, reached from other machines: `secured IDENTITY`.
 func secured(t *testing.T, ts *testscript.TestScript, identity string) {
+	oneSecured.Lock()
+	ts.Defer(oneSecured.Unlock)
 	cfg := echoConfig(t)
 	cfg.HTTP.Listen, cfg.Cluster.Identity, cfg.Cluster.Listen, cfg.Cluster.Expect = "0.0.0.0:0", identity, "127.0.0.1:0", 1
 	n, err := node.New(cfg, slog.New(slog.DiscardHandler))

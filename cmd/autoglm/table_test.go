@@ -21,8 +21,10 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/enrich"
 	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node"
+	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -180,11 +182,20 @@ func TestATableGoesOn(t *testing.T) {
 		fmt.Fprintf(&rows, "%d\n", i)
 	}
 	in := x.file("n.csv", rows.String())
-	ctx, cancel := context.WithTimeout(t.Context(), 900*time.Millisecond)
+	c, err := client.New("http://" + x.node.HTTPAddr())
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, _, err := x.run(ctx, "", in, "--ask", "a=#echo latency=50ms\n{n}")
+	go func() { // interrupts the command when all its tasks have started
+		for cluster.Sleep(ctx, 20*time.Millisecond) {
+			if s, err := c.Status(ctx); err == nil && s.Tasks["running"]+s.Tasks["completed"] >= 300 {
+				cancel()
+			}
+		}
+	}()
+	_, _, err = x.run(ctx, "", in, "--ask", "a=#echo latency=2s\n{n}")
 	require.Error(t, err)
-	out, told := x.must(in, "--ask", "a=#echo latency=50ms\n{n}")
+	out, told := x.must(in, "--ask", "a=#echo latency=2s\n{n}")
 	require.Equal(t, 301, strings.Count(out, "\n"))
 	require.Contains(t, told, " 0 answered, 0 failed, 300 reused", "all are answers of the batch that was interrupted")
 	var list bytes.Buffer

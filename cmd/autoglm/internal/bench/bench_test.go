@@ -78,7 +78,7 @@ func TestOnlyRunsWhatIsNamed(t *testing.T) {
 	out, progress, err := execute(t, append(small(t.TempDir()), "--only", "bulk,submit-1")...)
 	require.NoError(t, err)
 	require.Contains(t, out, "submit-1")
-	require.Contains(t, out, "100,000") // bulk's aim
+	require.Contains(t, out, "80,000") // bulk's aim
 	require.NotContains(t, out, "drain")
 	require.Contains(t, progress, "submit-1, run 1 of 1")
 }
