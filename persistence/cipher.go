@@ -34,9 +34,6 @@ func (s *store) unlock() (*ciphers, error) {
 	if err := s.dir.keyed(len(key) > 0); err != nil {
 		return nil, err
 	}
-	if !s.dir.Encrypted {
-		return nil, nil
-	}
 	return openCiphers(s.dir.store(), key)
 }
 
@@ -59,7 +56,11 @@ type ciphers struct {
 
 const cipherIndexes = 4 << 20 // bytes of tables' indexes kept while tables are verified
 
+// openCiphers returns nil if there is no key.
 func openCiphers(dir string, key []byte) (c *ciphers, err error) {
+	if len(key) == 0 {
+		return nil, nil
+	}
 	c = &ciphers{}
 	err = recovered(func() (err error) {
 		c.keys, err = badger.OpenKeyRegistry(badger.KeyRegistryOptions{Dir: dir, ReadOnly: true, EncryptionKey: key})

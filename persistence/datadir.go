@@ -2,7 +2,6 @@ package persistence
 
 import (
 	"bytes"
-	"crypto/md5"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -252,21 +251,4 @@ func (d *dataDir) rename(host string) error {
 	}
 	d.Host = host
 	return d.save()
-}
-
-// readFlag reads one of dragonboat's flag files: half an MD5 sum, then protobuf.
-func readFlag(path string, m interface{ Unmarshal([]byte) error }) error {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return fault.New(fault.Corrupt, "store.open", path, "%w", err).WithRemedy(remedyCorrupt)
-	}
-	if len(b) < 8 || !bytes.Equal(b[:8], flagSum(b[8:])) || m != nil && m.Unmarshal(b[8:]) != nil {
-		return fault.New(fault.Corrupt, "store.open", path, "has a wrong checksum").WithRemedy(remedyCorrupt)
-	}
-	return nil
-}
-
-func flagSum(b []byte) []byte {
-	h := md5.Sum(b)
-	return h[8:]
 }

@@ -83,12 +83,8 @@ func (k *keeper) due(g *growth) bool {
 
 func (k *keeper) start() {
 	k.wg.Go(k.run)
-	sums := tableSummer{dir: k.s.dir.path, options: k.s.badger.Opts()}
-	k.wg.Go(func() {
-		sums.run(k.stop, func(err error) {
-			k.log.Debug("hashes of tables were not saved: the next start takes longer", "err", err)
-		})
-	})
+	sums := tableSumsWriter{dir: k.s.dir.path, options: k.s.badger.Opts()}
+	k.wg.Go(func() { sums.run(k.stop, k.log) })
 }
 
 func (k *keeper) close() {

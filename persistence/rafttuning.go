@@ -20,8 +20,6 @@ const (
 	// stepWorkersStored is the number in the status file of data format 1. dragonboat refuses a directory with another number than its own,
 	// because that number assigns groups to logs. All groups share one log here, so the number has no effect on the data.
 	stepWorkersStored = 16
-
-	raftStatusName = "dragonboat.ds"
 )
 
 // dragonboat allocates room for 512 entries (40 KB) whenever a group has applied all of its entries, which is after nearly every commit.
@@ -63,22 +61,4 @@ func storeStepWorkers(dir string, n uint64) error {
 		return nil // dragonboat creates it
 	}
 	return changeRaftStatus(dir, func(s *raftpb.RaftDataStatus) { s.StepWorkerCount = n })
-}
-
-// changeRaftStatus replaces dragonboat's status file atomically.
-func changeRaftStatus(dir string, change func(*raftpb.RaftDataStatus)) error {
-	path := filepath.Join(dir, raftStatusName)
-	var s raftpb.RaftDataStatus
-	if err := recovered(func() error { return readFlag(path, &s) }); err != nil {
-		return err
-	}
-	change(&s)
-	data, err := s.Marshal()
-	if err == nil {
-		err = ReplaceFile(path, append(flagSum(data), data...))
-	}
-	if err != nil {
-		return dirFault(path, err)
-	}
-	return nil
 }

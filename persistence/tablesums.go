@@ -2,6 +2,7 @@ package persistence
 
 import (
 	"encoding/json"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -28,26 +29,24 @@ func readTableSums(dir string) (sums tableSums) {
 	return sums
 }
 
-// tableSummer keeps the file of tableSums up to date while the store is open.
-type tableSummer struct {
+// tableSumsWriter keeps the file of tableSums up to date while the store is open.
+type tableSumsWriter struct {
 	dir     string // the data directory
 	options badger.Options
 	before  map[uint64]badger.TableManifest // the tables at the last update
 }
 
 // update verifies the tables that have no sum and that existed at the last update. Most younger ones are compacted soon.
-func (s *tableSummer) update(stop <-chan struct{}) error {
+func (s *tableSumsWriter) update(stop <-chan struct{}) error {
 	tables, err := readManifest(s.options.Dir, s.options)
 	if err != nil {
 		return err
 	}
-	var c *ciphers
-	if key := s.options.EncryptionKey; len(key) > 0 {
-		if c, err = openCiphers(s.options.Dir, key); err != nil {
-			return err
-		}
-		defer c.close()
+	c, err := openCiphers(s.options.Dir, s.options.EncryptionKey)
+	if err != nil {
+		return err
 	}
+	defer c.close()
 	stored, sums := readTableSums(s.dir), tableSums{}
 	for id, coded := range tables {
 		if sum, ok := stored[id]; ok {
@@ -70,14 +69,14 @@ func (s *tableSummer) update(stop <-chan struct{}) error {
 }
 
 // run calls update regularly until stop is closed.
-func (s *tableSummer) run(stop <-chan struct{}, failed func(error)) {
+func (s *tableSumsWriter) run(stop <-chan struct{}, log *slog.Logger) {
 	every := time.NewTicker(tableSumsEvery)
 	defer every.Stop()
 	for {
 		select {
 		case <-every.C:
 			if err := s.update(stop); err != nil {
-				failed(err)
+				log.Debug("hashes of tables were not saved: the next start takes longer", "err", err)
 			}
 		case <-stop:
 			return

@@ -17,9 +17,9 @@ import (
 )
 
 // oneTable makes a closed store whose only table has transaction 7.
-func oneTable(t *testing.T, key []byte) (o Options, s *tableSummer) {
+func oneTable(t *testing.T, key []byte) (o Options, s *tableSumsWriter) {
 	o = Options{Dir: t.TempDir(), MemTableBytes: memTableMin, BlockCache: 1 << 20, EncryptionKey: key, Logger: quietLog()}
-	s = &tableSummer{dir: o.Dir, options: badgerOptions(filepath.Join(o.Dir, storeName), o)}
+	s = &tableSumsWriter{dir: o.Dir, options: badgerOptions(filepath.Join(o.Dir, storeName), o)}
 	db, err := badger.OpenManaged(s.options)
 	require.NoError(t, err)
 	tx := db.NewTransactionAt(0, true)

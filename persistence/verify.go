@@ -150,7 +150,7 @@ func verifyLive(db *badger.DB, stop <-chan struct{}) error {
 	return nil
 }
 
-// guard names the file in whatever goes wrong in f, a panic too. So it does for a read of a mapped file that Badger has truncated to delete it.
+// guard names the file in whatever goes wrong in f, a panic too. That includes a read of a mapped file that Badger has truncated.
 func guard(path string, f func() error) error {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	err := recovered(f)
