@@ -19,7 +19,7 @@ func TestPython(t *testing.T) {
 	runPython(t, pythonWith(t), "AUTOGLM_SERVER=http://"+newTables(t).node.HTTPAddr(), "unittest")
 }
 
-// TestPythonStyle holds the Python package against flake8 and mypy.
+// TestPythonStyle checks the Python package and the script of make peers with flake8 and mypy.
 func TestPythonStyle(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts Python")
@@ -27,7 +27,13 @@ func TestPythonStyle(t *testing.T) {
 	t.Parallel()
 	python := pythonWith(t, "flake8", "mypy")
 	runPython(t, python, "", "flake8")
-	runPython(t, python, "", "mypy", "--cache-dir="+t.TempDir())
+	cache := "--cache-dir=" + t.TempDir()
+	runPython(t, python, "", "mypy", cache)
+	peers, err := filepath.Abs("../../tools/measure/peers.py")
+	require.NoError(t, err)
+	require.FileExists(t, peers) // also makes go test run again after a change
+	runPython(t, python, "", "flake8", peers)
+	runPython(t, python, "", "mypy", cache, "--python-version=3.10", peers)
 }
 
 // runPython runs a module in the folder of the package.
