@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
@@ -112,7 +113,7 @@ func results(ctx context.Context, n *node, d *driven, tasks int) ([]wire.Result,
 func timesOf(all []wire.Result) (t jobTimes, err error) {
 	began := *all[0].CreatedAt
 	for _, v := range all {
-		if v.EndedAt == nil || v.Usage == nil || v.Answer == "" && v.Response == nil {
+		if v.State != task.Completed || v.EndedAt == nil {
 			return t, fmt.Errorf("bench.job: task %s ended as %s without an answer: %v", v.ID, v.State, v.Error)
 		}
 		if v.CreatedAt.Before(began) {
@@ -124,7 +125,9 @@ func timesOf(all []wire.Result) (t jobTimes, err error) {
 	for _, v := range all {
 		sum += v.EndedAt.Sub(began)
 		run += v.RunSeconds
-		t.tokens += float64(v.Usage.CompletionTokens)
+		if v.Usage != nil {
+			t.tokens += float64(v.Usage.CompletionTokens)
+		}
 	}
 	n := len(all)
 	t.mean, t.run, t.tokens = sum/time.Duration(n), time.Duration(run/float64(n)*float64(time.Second)), t.tokens/float64(n)

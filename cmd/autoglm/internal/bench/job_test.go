@@ -23,6 +23,9 @@ func TestTimesOfAJob(t *testing.T) {
 	got, err := timesOf(good)
 	require.NoError(t, err)
 	require.Equal(t, jobTimes{mean: 80 * time.Millisecond, run: 40 * time.Millisecond, tokens: 3}, got, "from the moment the first was there")
+	got, err = timesOf(append(good, wire.Result{ID: "j-2", State: task.Completed, CreatedAt: at(0), EndedAt: at(20), RunSeconds: 0.04}))
+	require.NoError(t, err, "a model may answer with no text, and an engine may count no tokens")
+	require.Equal(t, jobTimes{mean: 60 * time.Millisecond, run: 40 * time.Millisecond, tokens: 2}, got)
 	_, err = timesOf(append(good, wire.Result{ID: "j-2", State: task.Failed, CreatedAt: at(0), EndedAt: at(1), Usage: &wire.Usage{}}))
 	require.ErrorContains(t, err, "task j-2 ended as failed without an answer")
 }
