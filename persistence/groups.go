@@ -31,9 +31,11 @@ type groups struct {
 }
 
 const (
-	tick         = 40 // ms: the unit of all timeouts of Raft
-	electionRTT  = 10 // ticks without a leader until an election
+	tick         = 80 // ms: the unit of all timeouts of Raft; ticks are the largest cost of an idle node
+	electionRTT  = 6  // ticks without a leader until an election; dragonboat adds up to as many at random
 	heartbeatRTT = 1  // ticks; so the heartbeats of all groups leave together
+
+	leaderPoll = 40 * time.Millisecond // between tries of a request that needs a leader
 
 	// raftMemoryMax bounds what one group holds in memory of entries that are not
 	// applied; above it Propose is refused.

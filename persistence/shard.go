@@ -82,7 +82,7 @@ func (h *shard) Acquire(ctx context.Context) (uint64, error) {
 			return 0, err
 		default:
 			select {
-			case <-time.After(tick * time.Millisecond):
+			case <-time.After(leaderPoll):
 			case <-ctx.Done():
 				return 0, &fault.Error{Op: op, Kind: fault.Timeout, Err: err}
 			}
@@ -156,7 +156,7 @@ func (h *shard) Barrier(ctx context.Context) (epoch uint64, err error) {
 			return 0, &fault.Error{Op: op, Kind: fault.Unavailable, Err: err}
 		}
 		select {
-		case <-time.After(tick * time.Millisecond):
+		case <-time.After(leaderPoll):
 		case <-ctx.Done():
 		}
 	}
