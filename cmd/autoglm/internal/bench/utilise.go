@@ -30,8 +30,8 @@ type driven struct {
 // make an engine faster, but for measuring noise.
 const implausible = 1.03
 
-// utilisationBench drives an engine as hard as it takes it, first directly and then through a node with a backlog, and
-// compares the answers per second. The node counts an answer once it is recorded.
+// utilisationBench drives an engine as hard as it takes it, directly, through a node with a backlog, and directly again. It compares
+// the answers per second with the mean of both direct runs, because the speed of a machine drifts. The node counts an answer once it is recorded.
 func (r *runner) utilisationBench(ctx context.Context, dir string) ([]reading, error) {
 	prepare := r.fixed
 	switch {
@@ -50,26 +50,35 @@ func (r *runner) utilisationBench(ctx context.Context, dir string) ([]reading, e
 	if err != nil {
 		return nil, err
 	}
-	direct, err := d.direct(ctx, r.o.duration, d.engines, d.each)
+	before, err := d.direct(ctx, r.o.duration, d.engines, d.each)
 	if err != nil {
 		return nil, err
 	}
 	if !d.shared {
 		stop() // the node starts workers of its own
 	}
-	got, err := r.through(ctx, dir, d, direct, single.answers)
+	got, err := r.through(ctx, dir, d, before, single.answers)
 	if err != nil {
 		return nil, err
 	}
-	note := d.note
-	through := got.perSecond
+	if !d.shared {
+		if d, err = prepare(ctx, dir); err != nil {
+			return nil, err
+		}
+		defer d.stop()
+	}
+	after, err := d.direct(ctx, r.o.duration, d.engines, d.each)
+	if err != nil {
+		return nil, err
+	}
+	note, through, direct := d.note, got.perSecond, (before+after)/2
 	if through > implausible*direct {
 		note = "NOT COMPARABLE: other work slowed the direct run more; " + note
 	}
 	return []reading{
 		{figure: figBusy, value: 100 * through / direct, unit: "%", note: note},
 		{figure: "answers through the node", value: through, unit: "answers/s", use: got.use},
-		{figure: "answers driven directly", value: direct, unit: "answers/s"},
+		{figure: "answers driven directly", value: direct, unit: "answers/s", note: fmt.Sprintf("%s before the node, %s after it", figure(before), figure(after))},
 		{figure: "tokens through the node", value: through * got.job.tokens, unit: "tokens/s", note: figure(got.job.tokens) + " an answer"},
 		{figure: "answers one at a time", value: single.perSecond(), unit: "answers/s", note: "each takes " + (time.Duration(float64(time.Second) / single.perSecond())).Round(10*time.Microsecond).String()},
 		{figure: "through the node, against one at a time", value: through / single.perSecond(), unit: "times"},
