@@ -212,6 +212,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	store := persistence.Options{
 		Dir: n.cfg.DataDir, Shards: n.cfg.Shards, DiskReserve: uint64(n.settings().DiskReserve), InFlightCount: s.InFlightCount,
 		InFlightBytes: int(s.InFlightBytes), MemTableBytes: int(s.MemTable), BlockCache: int(s.BlockCache), OpenTimeout: s.OpenTimeout, EncryptionKey: badgerKey, Logger: n.log,
+		Compacting: raiseThreads,
 	}
 	if n.cfg.Cluster.Identity == "" {
 		if n.store, err = persistence.Open(store); err == nil {

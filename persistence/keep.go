@@ -85,6 +85,9 @@ func (k *keeper) start() {
 	k.wg.Go(k.run)
 	sums := tableSumsWriter{dir: k.s.dir.path, options: k.s.badger.Opts()}
 	k.wg.Go(func() { sums.run(k.stop, k.log) })
+	if begin := k.s.opts.Compacting; begin != nil {
+		k.wg.Go(func() { reportCompactions(k.s.badger, k.stop, begin) })
+	}
 }
 
 func (k *keeper) close() {

@@ -42,6 +42,10 @@ type Options struct {
 	// Damaged is told once, when a running store finds damage: from then on every read fails. nil: only the log tells.
 	Damaged func(error)
 
+	// Compacting is called when Badger starts to compact tables, which keeps several processors busy. Its result is called when
+	// the compactions have ended or the store closes. Short compactions may not be reported. It may be nil.
+	Compacting func() (end func())
+
 	Logger *slog.Logger     // slog.Default()
 	Now    func() time.Time // time.Now; used for what is written for people, never for a decision
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
+// turnsMax is computed once, because a node raises GOMAXPROCS above the number of processors while its store compacts.
+var turnsMax = max(1, runtime.GOMAXPROCS(0)/2)
+
 // turns lets few do something at once that takes much of a processor: as many as half of the processors, and one at least. Those who wait are served one
 // of each tenant after the other. The zero value is ready.
 type turns struct {
@@ -21,7 +24,7 @@ type turns struct {
 // begin returns at the turn of a tenant; end is to be called after it, unless ctx ended first.
 func (t *turns) begin(ctx context.Context, whose string) error {
 	t.mu.Lock()
-	if t.busy < max(1, runtime.GOMAXPROCS(0)/2) {
+	if t.busy < turnsMax {
 		t.busy++
 		t.mu.Unlock()
 		return nil

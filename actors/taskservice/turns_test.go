@@ -2,7 +2,6 @@ package taskservice
 
 import (
 	"context"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,7 +18,7 @@ import (
 func TestTenantsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var x turns
-		all := max(1, runtime.GOMAXPROCS(0)/2)
+		all := turnsMax
 		for range all {
 			require.NoError(t, x.begin(t.Context(), "acme"))
 		}
