@@ -16,7 +16,7 @@ import (
 )
 
 // Fact is one thing that happened to a task, as journaled. Which fields are set
-// depends on Event; the rest stay zero and take no room.
+// depends on Event; the rest stay zero and take no room. rowWriter writes each field.
 type Fact struct {
 	Event   Event     `json:"event"`
 	At      time.Time `json:"at"`
@@ -48,7 +48,7 @@ type Fact struct {
 	Baggage    string `json:"baggage,omitempty"`     // Submitted: W3C baggage of the request
 }
 
-// Answer is what an engine said, with what it took.
+// Answer is what an engine said, with what it took. rowWriter writes each field.
 type Answer struct {
 	Text string `json:"text,omitempty"` // empty for a request: see Content
 

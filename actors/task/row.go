@@ -3,6 +3,7 @@ package task
 import (
 	"bytes"
 	"encoding/json"
+	"sync"
 
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -10,16 +11,25 @@ import (
 // Row format of a task's facts: a version byte, then a JSON array.
 const factsVersion = 1
 
+// rowWriters keeps writers whose buffers have at most rowBufferKept bytes.
+var rowWriters = sync.Pool{New: func() any { return newRowWriter() }}
+
+const rowBufferKept = 16 << 10
+
 // EncodeFacts makes a journal row.
 func EncodeFacts(fs []Fact) ([]byte, error) {
-	b := new(bytes.Buffer) // the encoder writes once, so it grows once
-	b.WriteByte(factsVersion)
-	e := json.NewEncoder(b)
-	e.SetEscapeHTML(false) // "<" would take six bytes; nobody reads this in a browser
-	if err := e.Encode(fs); err != nil {
-		return nil, err
+	w := rowWriters.Get().(*rowWriter)
+	w.buf.Reset()
+	w.buf.WriteByte(factsVersion)
+	w.facts(fs)
+	if w.err != nil {
+		return nil, w.err
 	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	if w.buf.Cap() > rowBufferKept {
+		return w.buf.Bytes(), nil
+	}
+	defer rowWriters.Put(w)
+	return bytes.Clone(w.buf.Bytes()), nil
 }
 
 // DecodeFacts reads a journal row. A version it does not know is Corrupt: a newer

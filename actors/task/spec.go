@@ -31,7 +31,7 @@ const (
 	PriorityMax  = 9 // 0 runs first
 )
 
-// Spec is a task as its client describes it. It is journaled once and never changes.
+// Spec is a task as its client describes it. It is journaled once and never changes. rowWriter writes each field.
 type Spec struct {
 	ID          string            `json:"task_id,omitempty" doc:"Your id for the task, which must be unique. Empty: a new UUIDv7. Submitting the same id and body again creates no second task." maxLength:"256"`
 	Prompt      string            `json:"prompt,omitempty" doc:"A single user message. Set one of prompt, messages and request."`
