@@ -71,7 +71,9 @@ func (in *incarnation[S, E]) Receive(c actor.Context) {
 	case cluster.Idle:
 		in.rest(c, true)
 	case *actor.Restarting, *actor.Stopping:
-		in.abandon(fault.New(fault.Unavailable, "entity", in.key.String(), "it is being stopped"))
+		if in.committing != nil || len(in.kept) > 0 { // nobody waits for most stops, and making the error is expensive
+			in.abandon(fault.New(fault.Unavailable, "entity", in.key.String(), "it is being stopped"))
+		}
 		in.note(Note{What: Stopped})
 	}
 }
