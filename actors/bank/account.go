@@ -86,7 +86,7 @@ func Accounts() *entity.Kind[Account, Entry] {
 		Name:          AccountKind,
 		Apply:         Account.apply,
 		Behave:        func(Account) entity.Behavior[Account, Entry] { return serve },
-		Enter:         tellTransfer,
+		Enter:         enterAccount,
 		Timer:         Account.check,
 		SnapshotEvery: 256,
 		Dedupe:        requests,
@@ -197,10 +197,29 @@ func serve(c *entity.Context[Account, Entry]) {
 			tellTransfer(c) // it did not hear
 		}
 	case entity.Wake:
-		for _, h := range a.Holds {
-			if !h.At.Add(holdCheck).After(c.Now()) {
-				c.Tell(transferKey(h.Transfer), Held{Side: h.Side, Hold: h.Number})
-			}
+		remindTransfers(c)
+	}
+}
+
+func enterAccount(c *entity.Context[Account, Entry]) {
+	if c.Recovered() {
+		remindTransfers(c)
+		return
+	}
+	tellTransfer(c)
+}
+
+// remindTransfers asks what became of old reservations. A reservation with a time in the future is from an owner whose clock was ahead.
+// Its timer is late by that difference, so it counts as old, and an alarm repeats the question.
+func remindTransfers(c *entity.Context[Account, Entry]) {
+	now := c.Now()
+	for _, h := range c.State().Holds {
+		ahead := h.At.After(now)
+		if ahead {
+			c.Alarm(holdCheck)
+		}
+		if ahead || now.Sub(h.At) >= holdCheck {
+			c.Tell(transferKey(h.Transfer), Held{Side: h.Side, Hold: h.Number})
 		}
 	}
 }

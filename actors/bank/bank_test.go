@@ -27,6 +27,7 @@ type town struct {
 	store  *persisttest.Store
 	router *cluster.Router
 	n      atomic.Int64 // appends so far, of all shards
+	ahead  atomic.Int64 // nanoseconds that the clock is ahead
 }
 
 const (
@@ -39,7 +40,7 @@ func newTown(t *testing.T) *town {
 	sys := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	began := time.Now()
 	s, err := cluster.NewShards(cluster.Options{Store: w.store, System: sys, Kinds: bank.Kinds(), Log: slog.New(slog.DiscardHandler),
-		Tick: 5 * time.Millisecond, Now: func() time.Time { return began.Add(haste * time.Since(began)) }})
+		Tick: 5 * time.Millisecond, Now: func() time.Time { return began.Add(haste*time.Since(began) + time.Duration(w.ahead.Load())) }})
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Stop(); require.NoError(t, w.store.Close()); s.Wait(); sys.Shutdown() })
 	<-s.Ready()
@@ -205,6 +206,42 @@ func TestTransfers(t *testing.T) {
 		_, err := w.ask(bank.TransferKind, c.id, "", "Start", c.start)
 		require.Equal(t, c.want, fault.KindOf(err), "%v", c)
 	}
+}
+
+// A late Reserve makes a reservation on a node whose clock is ahead. The account moves before the reservation is released.
+func TestAReservationFromAClockThatWasAhead(t *testing.T) {
+	w := newTown(t)
+	var last atomic.Int64 // appends after this one fail; 0: none
+	w.every(false, func(n int64) error {
+		if l := last.Load(); l > 0 && n > l {
+			return fault.New(fault.NoSpace, "test", "", "append %d", n)
+		}
+		return nil
+	})
+	for _, id := range []string{"a", "b"} {
+		w.must(bank.AccountKind, id, "", "Open", bank.Open{})
+	}
+	w.must(bank.AccountKind, "a", "", "Deposit", bank.Deposit{Cents: 1000})
+	w.must(bank.TransferKind, "1", "", "Start", bank.Start{From: "a", To: "b", Cents: 300})
+	w.ended("1")
+	w.settled("a")
+	w.settled("b")
+
+	a := persistence.Key{Kind: bank.AccountKind, ID: "a"}
+	w.ahead.Store(int64(24 * time.Hour))
+	last.Store(w.n.Load() + 1)
+	_, err := w.router.Ask(t.Context(), a, bank.Reserve{Transfer: "1", Side: bank.Out, Cents: 300})
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return w.n.Load() > last.Load() }, 30*time.Second, time.Millisecond, "the release fails")
+
+	before, err := w.router.Owner(w.router.ShardOf(a))
+	require.NoError(t, err)
+	w.ahead.Store(0)
+	w.moved()
+	<-before.Context().Done()
+	last.Store(0)
+	w.must(bank.AccountKind, "a", "", "Get", bank.Get{})
+	require.EqualValues(t, 700, w.settled("a").Cents)
 }
 
 // TestACrashAtEveryWrite makes append number n fail, or lose all owners before or after it is applied, for every n, and looks
