@@ -205,13 +205,3 @@ func slow(ctx context.Context, e *Env) error {
 	}
 	return errors.Join(e.hold(ctx, d), e.Net.Heal())
 }
-
-// fillDisk leaves less than half of what a node keeps in reserve: from there on it writes nothing.
-func fillDisk(ctx context.Context, e *Env, i int) error {
-	d := e.moment(cutMin, cutMax)
-	e.Log("the disk of %s is full for %v", e.name(i), d)
-	if err := e.Disks.Fill(i, diskLeft); err != nil {
-		return err
-	}
-	return errors.Join(e.hold(ctx, d), e.Disks.Free(i))
-}
