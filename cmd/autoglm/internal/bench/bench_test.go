@@ -59,7 +59,7 @@ func TestEveryBenchmarkMeasuresAProcess(t *testing.T) {
 	picked, err := pick(nil, 1)
 	require.NoError(t, err)
 	require.Len(t, slices.Compact(seen), len(picked))
-	for name, figures := range aims {
+	for name, figures := range aimsOf(options{}) {
 		if !slices.ContainsFunc(picked, func(b benchmark) bool { return b.name == name }) {
 			continue // of a cluster
 		}

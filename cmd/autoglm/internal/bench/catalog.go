@@ -75,44 +75,6 @@ var catalog = []benchmark{
 	{Ramp, "the load rises in steps until latency or errors do: the highest load that the node bears, and what limits it", named},
 }
 
-// better tells in which direction a figure improves.
-type better uint8
-
-const (
-	more better = iota + 1
-	less
-)
-
-// aim is what the design asks of a figure.
-type aim struct {
-	value  float64 // in the figure's unit
-	better better
-}
-
-// aims has the design's numbers, by benchmark and figure. They are meant for 2 cores; the ones of waiting for
-// 1,000,000 tasks.
-var aims = map[string]map[string]aim{
-	Submit1:      {figSubmits: {3_000, more}},
-	Submit32:     {figSubmits: {8_000, more}},
-	SubmitShared: {figTasks: {30_000, more}},
-	Bulk:         {figTasks: {80_000, more}},
-	Drain:        {figTasks: {25_000, more}},
-	StartLatency: {
-		figStartedP50: {1, less},
-		figStartedP99: {3, less},
-	},
-	Utilisation: {figBusy: {97, more}},
-	Waiting: {
-		figRSS:         {500, less},
-		figRestartTerm: {5, less},
-		figRestartKill: {5, less},
-	},
-	Failover: {
-		figCommitP99: {2, less},
-		figRerunP99:  {5, less},
-	},
-}
-
 // Figures that aims or tests name.
 const (
 	figSubmits     = "submits"

@@ -59,17 +59,6 @@ func TestRate(t *testing.T) {
 	require.Zero(t, rate(100, 0))
 }
 
-func TestAimRatio(t *testing.T) {
-	for _, c := range []struct {
-		aim         aim
-		value, want float64
-	}{
-		{aim{100, more}, 50, 0.5}, {aim{100, more}, 200, 2}, {aim{10, less}, 5, 2}, {aim{10, less}, 20, 0.5}, {aim{10, less}, 0, 0},
-	} {
-		require.Equal(t, c.want, c.aim.ratio(c.value), "%+v of %v", c.aim, c.value)
-	}
-}
-
 func TestMergeTakesMedianAndRange(t *testing.T) {
 	run := func(v, p50 float64) []reading {
 		return []reading{
@@ -77,7 +66,7 @@ func TestMergeTakesMedianAndRange(t *testing.T) {
 			{figure: "other", value: 1, unit: "s"},
 		}
 	}
-	rows := merge(Submit32, [][]reading{run(100, 3), run(300, 1), run(200, 2)})
+	rows := merge(Submit32, [][]reading{run(100, 3), run(300, 1), run(200, 2)}, aimsOf(options{})[Submit32])
 	require.Len(t, rows, 2)
 	r := rows[0]
 	require.Equal(t, []float64{100, 300, 200}, r.Runs)
@@ -90,7 +79,7 @@ func TestMergeTakesMedianAndRange(t *testing.T) {
 	require.InDelta(t, 1e6*2/200, *r.NodeMicros, 1e-9)
 	require.Nil(t, rows[1].NodeCores)
 	require.Nil(t, rows[1].NodeMicros)
-	require.Empty(t, merge(Bulk, nil))
+	require.Empty(t, merge(Bulk, nil, nil))
 }
 
 func TestFigure(t *testing.T) {
@@ -161,7 +150,7 @@ func TestEveryBenchmarkHasABody(t *testing.T) {
 		require.NotEmpty(t, b.about)
 	}
 	require.Nil(t, r.body("other"))
-	for name := range aims {
+	for name := range aimsOf(options{}) {
 		require.Contains(t, names(), name)
 	}
 }

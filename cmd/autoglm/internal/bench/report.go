@@ -54,7 +54,7 @@ type Report struct {
 }
 
 // merge makes rows of the readings of all repeats of one benchmark. The first repeat sets the figures and their order.
-func merge(name string, runs [][]reading) []Row {
+func merge(name string, runs [][]reading, aims map[string]aim) []Row {
 	if len(runs) == 0 {
 		return nil
 	}
@@ -68,13 +68,13 @@ func merge(name string, runs [][]reading) []Row {
 				}
 			}
 		}
-		rows = append(rows, rowOf(name, same))
+		rows = append(rows, rowOf(name, same, aims))
 	}
 	return rows
 }
 
 // rowOf sums up the repeats of one figure; there is at least one.
-func rowOf(name string, same []reading) Row {
+func rowOf(name string, same []reading, aims map[string]aim) Row {
 	row := Row{Benchmark: name, Figure: same[0].figure, Unit: same[0].unit, Note: same[len(same)-1].note}
 	row.Min, row.Max = same[0].value, same[0].value
 	var p50, p99, most, node, client []float64
@@ -102,22 +102,11 @@ func rowOf(name string, same []reading) Row {
 			row.NodeMicros = &us
 		}
 	}
-	if a, ok := aims[name][row.Figure]; ok {
+	if a, ok := aims[row.Figure]; ok {
 		ratio := a.ratio(row.Value)
 		row.Aim, row.Ratio = &a.value, &ratio
 	}
 	return row
-}
-
-// ratio tells how far value meets the aim: 1 just does, 2 is twice as good, whichever direction is better.
-func (a aim) ratio(value float64) float64 {
-	switch {
-	case a.better == more:
-		return value / a.value
-	case value <= 0:
-		return 0
-	}
-	return a.value / value
 }
 
 // writeJSON writes the report as one indented object.

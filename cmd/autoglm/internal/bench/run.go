@@ -182,7 +182,7 @@ func (r *runner) run(ctx context.Context) (*Report, error) {
 				runs = append(runs, got)
 			}
 		}
-		rep.Rows = append(rep.Rows, merge(b.name, runs)...)
+		rep.Rows = append(rep.Rows, merge(b.name, runs, aimsOf(r.o)[b.name])...)
 		if err := ctx.Err(); err != nil {
 			return rep, err
 		}

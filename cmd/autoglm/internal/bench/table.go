@@ -71,7 +71,7 @@ func (r *Report) writeTable(w io.Writer) error {
 			b.WriteString(r.Setting + "\n\n")
 		}
 		layOut(&b, cells)
-		b.WriteString("\nratio: 1 or more meets the target. The targets are for 2 idle cores; those of waiting are for 1,000,000 tasks.\n" +
+		b.WriteString("\nratio: 1 or more meets the target. The targets are for 2 idle cores; those of waiting are for 1,000,000 or 10,000,000 tasks.\n" +
 			"node µs each: processor time of the node per item; other load on the machine hardly affects it.\n")
 	}
 	for _, row := range r.Rows {
