@@ -285,7 +285,7 @@ func getTask(url, id string) (v view, err error) {
 // recorded result, versions that grow by one.
 func allEnd(t *testing.T, url string, l *ledger) map[string]int {
 	counts := map[string]int{}
-	deadline := time.Now().Add(3 * time.Minute)
+	progress := drainProgress{at: time.Now()}
 	for _, id := range l.acked {
 		for {
 			s, err := getTask(url, id)
@@ -295,7 +295,9 @@ func allEnd(t *testing.T, url string, l *ledger) map[string]int {
 				counts[s.State]++
 				break
 			}
-			require.True(t, time.Now().Before(deadline), "task %s is still %s", id, s.State)
+			if progress.stalled(unfinishedTasks(t, url), time.Now()) {
+				t.Fatalf("task %s is still %s, and no task has ended for %v:\n%s", id, s.State, stallMax, fetchText(t, url+"/v1/tasks/"+id+"/events"))
+			}
 			time.Sleep(10 * time.Millisecond) // polls another process
 		}
 		ends, answers, n := history(t, url, id)
