@@ -38,7 +38,6 @@ type needs uint8
 
 const (
 	anyNodes needs = iota // a node alone or a cluster
-	aloneOnly
 	clusterOnly
 	askedFor // on a node alone, and only when --only names it: it needs glm-worker
 	named    // on any nodes, when --only names it
@@ -53,7 +52,7 @@ func (n needs) met(nodes int) bool {
 func (n needs) always() bool { return n != askedFor && n != named }
 
 func (n needs) remark() string {
-	return [...]string{anyNodes: "", aloneOnly: " (only without --nodes)", clusterOnly: " (only with --nodes 3 or more)",
+	return [...]string{anyNodes: "", clusterOnly: " (only with --nodes 3 or more)",
 		askedFor: " (only if named, without --nodes)", named: " (only if named)"}[n]
 }
 
@@ -68,7 +67,7 @@ var catalog = []benchmark{
 	{Prefixes, "the shipped model with many long instructions: the gain from batch.prefix_affinity", askedFor},
 	{Large, "tasks with large prompts, and their effect on another client that submits small ones", anyNodes},
 	{Tenants, "thirty tenants share an engine: the effect of one with a backlog and one with large prompts on the other 28", named},
-	{Waiting, "a backlog of waiting tasks: memory, restart time, submits and lists", aloneOnly},
+	{Waiting, "a backlog of waiting tasks: memory, restart time, submits and lists", anyNodes},
 	{Failover, "kill -9 of one node after another: time until its shards commit and its tasks run elsewhere", clusterOnly},
 	{Grow, "two nodes join under load, are drained and leave: time, throughput, failed requests", clusterOnly},
 	{Idle, "processor time and memory of each idle node, before and after load", clusterOnly},

@@ -53,6 +53,18 @@ func memoryOf(pid int) (memory, error) {
 	return parseMemory(b)
 }
 
+// largestMemory returns the highest value of each figure among the processes.
+func largestMemory(pids []int) (most memory, err error) {
+	for _, pid := range pids {
+		m, err := memoryOf(pid)
+		if err != nil {
+			return most, err
+		}
+		most = memory{rss: max(most.rss, m.rss), peak: max(most.peak, m.peak)}
+	}
+	return most, nil
+}
+
 func parseMemory(b []byte) (m memory, err error) {
 	if m.rss, err = kilobytes(b, "VmRSS:"); err != nil {
 		return m, err

@@ -127,7 +127,7 @@ func TestPick(t *testing.T) {
 		return out
 	}
 	require.Equal(t, []string{Submit1, Submit32, SubmitShared, Bulk, Drain, StartLatency, Utilisation, Large, Waiting}, namesOn(1))
-	require.Equal(t, []string{Submit1, Submit32, SubmitShared, Bulk, Drain, StartLatency, Utilisation, Large, Failover, Grow, Idle}, namesOn(3))
+	require.Equal(t, []string{Submit1, Submit32, SubmitShared, Bulk, Drain, StartLatency, Utilisation, Large, Waiting, Failover, Grow, Idle}, namesOn(3))
 	require.Equal(t, []string{Submit1, Waiting}, namesOn(1, Waiting, Submit1, Submit1))
 	require.Equal(t, []string{Drain, Grow}, namesOn(3, Grow, Drain))
 	for _, c := range []struct {
@@ -136,7 +136,7 @@ func TestPick(t *testing.T) {
 	}{
 		{1, "", "unknown benchmark"},
 		{1, Failover, "failover cannot run on --nodes 1 (only with --nodes 3 or more)"},
-		{3, Waiting, "waiting cannot run on --nodes 3 (only without --nodes)"},
+		{3, Prefixes, "prefixes cannot run on --nodes 3 (only if named, without --nodes)"},
 	} {
 		_, err := pick([]string{c.only}, c.nodes)
 		require.ErrorContains(t, err, c.want)

@@ -115,6 +115,9 @@ func (r *runner) body(name string) func(ctx context.Context, dir string) ([]read
 	case Tenants:
 		return r.tenantsBench
 	case Waiting:
+		if r.o.nodes > 1 {
+			return r.onCluster(r.waitingOnCluster)
+		}
 		return r.waitingBench
 	case Failover:
 		return r.onCluster(r.failoverBench)

@@ -27,26 +27,35 @@ func (r *runner) waitingBench(ctx context.Context, dir string) ([]reading, error
 	if err != nil {
 		return nil, err
 	}
-	var out []reading
-	for _, step := range []func(context.Context, *node) ([]reading, error){
-		r.fill, r.idle, r.submitOver, listOver, r.restart(figRestartTerm, (*node).stop), r.restart(figRestartKill, func(n *node) time.Duration { n.kill(); return 0 }),
-	} {
+	out, err := r.backlogSteps(ctx, n, r.restart(figRestartTerm, (*node).stop), r.restart(figRestartKill, func(n *node) time.Duration { n.kill(); return 0 }))
+	if err != nil {
+		return nil, err
+	}
+	return append(out, reading{figure: "start of an empty node", value: empty.Seconds(), unit: "s"}), nil
+}
+
+// backlogStep is one measurement of a node or a cluster with a backlog.
+type backlogStep func(context.Context, *node) ([]reading, error)
+
+// backlogSteps loads the backlog, measures requests beside it, and then runs the restarts.
+func (r *runner) backlogSteps(ctx context.Context, n *node, restarts ...backlogStep) (out []reading, err error) {
+	for _, step := range append([]backlogStep{r.fill, r.idle, r.submitOver, listOver}, restarts...) {
 		more, err := step(ctx, n)
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, more...)
 	}
-	return append(out, reading{figure: "start of an empty node", value: empty.Seconds(), unit: "s"}), nil
+	return out, nil
 }
 
-// fill loads the backlog and measures the memory then.
+// fill loads the backlog and measures the memory then. Of a cluster, the largest node counts.
 func (r *runner) fill(ctx context.Context, n *node) ([]reading, error) {
-	before, err := memoryOf(n.pid())
+	before, err := largestMemory(n.pids())
 	if err != nil {
 		return nil, err
 	}
-	m, err := startMeter(n.pid())
+	m, err := startMeter(n.pids()...)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +67,7 @@ func (r *runner) fill(ctx context.Context, n *node) ([]reading, error) {
 	if err != nil {
 		return nil, err
 	}
-	after, err := memoryOf(n.pid())
+	after, err := largestMemory(n.pids())
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +80,7 @@ func (r *runner) fill(ctx context.Context, n *node) ([]reading, error) {
 
 // idle measures what the node takes when nobody asks anything of it.
 func (r *runner) idle(ctx context.Context, n *node) ([]reading, error) {
-	m, err := startMeter(n.pid())
+	m, err := startMeter(n.pids()...)
 	if err != nil {
 		return nil, err
 	}
@@ -127,12 +136,8 @@ func (r *runner) restart(figureName string, end func(*node) time.Duration) func(
 		if err != nil {
 			return nil, err
 		}
-		after, err := n.status(ctx)
-		if err != nil {
+		if err := sameBacklog(ctx, n, before, figureName); err != nil {
 			return nil, err
-		}
-		if b, a := before.Tasks["pending"], after.Tasks["pending"]; a != b {
-			return nil, fmt.Errorf("bench.waiting: %d tasks waited before the %s and %d after it", b, figureName, a)
 		}
 		mem, err := memoryOf(n.pid())
 		if err != nil {
@@ -144,4 +149,16 @@ func (r *runner) restart(figureName string, end func(*node) time.Duration) func(
 		}
 		return []reading{{figure: figureName, value: took.Seconds(), unit: "s", note: note}}, nil
 	}
+}
+
+// sameBacklog checks that as many tasks wait after a restart as before it.
+func sameBacklog(ctx context.Context, n *node, before wire.Status, restart string) error {
+	after, err := n.status(ctx)
+	if err != nil {
+		return err
+	}
+	if b, a := before.Tasks["pending"], after.Tasks["pending"]; a != b {
+		return fmt.Errorf("bench.waiting: %d tasks waited before the %s and %d after it", b, restart, a)
+	}
+	return nil
 }
