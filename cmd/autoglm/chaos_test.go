@@ -296,7 +296,7 @@ func allEnd(t *testing.T, url string, l *ledger) map[string]int {
 				break
 			}
 			if progress.stalled(unfinishedTasks(t, url), time.Now()) {
-				t.Fatalf("task %s is still %s, and no task has ended for %v:\n%s", id, s.State, stallMax, fetchText(t, url+"/v1/tasks/"+id+"/events"))
+				t.Fatalf("task %s is still %s, and no task has ended for %v:\n%s", id, s.State, stallMax, mustGet(t, url+"/v1/tasks/"+id+"/events"))
 			}
 			time.Sleep(10 * time.Millisecond) // polls another process
 		}

@@ -2,8 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"io"
-	"net/http"
 	"testing"
 	"time"
 
@@ -12,7 +10,7 @@ import (
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
-// stallMax is how long a node with unfinished tasks may end none. The whole backlog has no time limit:
+// stallMax is the longest time in which no task ends while tasks are unfinished. The whole backlog has no time limit:
 // its size depends on the disk, and its time on the processor.
 const stallMax = time.Minute
 
@@ -50,7 +48,7 @@ func TestDrainProgress(t *testing.T) {
 func unfinishedTasks(t *testing.T, url string) (n int64) {
 	t.Helper()
 	var status wire.Status
-	require.NoError(t, json.Unmarshal(fetchText(t, url+"/v1/status"), &status))
+	require.NoError(t, json.Unmarshal(mustGet(t, url+"/v1/status"), &status))
 	for state, count := range status.Tasks {
 		if !(view{State: state}).final() {
 			n += count
@@ -59,15 +57,9 @@ func unfinishedTasks(t *testing.T, url string) (n int64) {
 	return n
 }
 
-func fetchText(t *testing.T, url string) []byte {
+func mustGet(t *testing.T, url string) []byte {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	body, err := get(t.Context(), url)
 	require.NoError(t, err)
-	res, err := http.DefaultClient.Do(req)
-	require.NoError(t, err)
-	defer res.Body.Close()
-	body, err := io.ReadAll(res.Body)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, res.StatusCode, "%s: %s", url, body)
 	return body
 }
