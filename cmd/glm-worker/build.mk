@@ -27,7 +27,7 @@ glm-env = GLM_EXACT=$(GLM_EXACT) CGO_ENABLED=1 CGO_CFLAGS="$(glm-flags)" CGO_CXX
 GLM_ENV = $(call glm-env,$(GLM_MARCH))
 
 # Everything a rebuild depends on; go build itself decides what is stale, so this is only to skip calling it.
-GLM_SOURCES := $(shell find cmd/glm-worker -name '*.go' -o -name '*.[ch]') go.mod go.sum
+GLM_SOURCES := $(shell find cmd/glm-worker actors/process/gguf -name '*.go' -o -name '*.[ch]') go.mod go.sum
 
 bin/glm-worker: $(GLM_SOURCES) cmd/glm-worker/build.mk
 	@echo "glm-worker: building for $(GLM_MARCH); llama.cpp takes about 3 minutes the first time, then it is cached"
@@ -63,7 +63,7 @@ bin/glm-worker-arm64: $(GLM_SOURCES) cmd/glm-worker/build.mk
 		-ldflags '-s -w -linkmode external -extldflags "-static"' -tags netgo,osusergo -o $@ ./cmd/glm-worker
 
 # The packages with no C++ in them, which the race detector may compile again; the others it would cost minutes.
-GLM_PURE := ./cmd/glm-worker/chat ./cmd/glm-worker/engine ./cmd/glm-worker/gguf ./cmd/glm-worker/grammar \
+GLM_PURE := ./cmd/glm-worker/chat ./cmd/glm-worker/engine ./cmd/glm-worker/grammar \
 	./cmd/glm-worker/jinja ./cmd/glm-worker/openai ./cmd/glm-worker/sample
 
 glm-test:

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/net/netutil"
 	"golang.org/x/sys/unix"
 
+	"github.com/open-autoglm/autoglm/actors/process/gguf"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/chat"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/cpulevel"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
-	"github.com/open-autoglm/autoglm/cmd/glm-worker/gguf"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/llama"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/openai"
 )

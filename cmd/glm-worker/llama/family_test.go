@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/process/gguf/gguftest"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
-	"github.com/open-autoglm/autoglm/cmd/glm-worker/gguf/gguftest"
 )
 
 func family(t *testing.T, name string) *Model {
