@@ -119,7 +119,7 @@ func showBatch(app *cli.App, b *client.Batch) error {
 		line("left", b.Counts.Total-b.Counts.Completed-b.Counts.Failed)
 	}
 	if r := b.Rate(time.Now()); r > 0 {
-		line("rate", fmt.Sprintf("%.3g lines/s", r))
+		line("rate", strings.Replace(cli.Rate(r), "/", " lines/", 1))
 	}
 	line("created", time.Unix(b.CreatedAt, 0).UTC().Format(time.RFC3339)+", "+cli.Ago(time.Unix(b.CreatedAt, 0))+" ago")
 	if end := b.EndedAt(); end > 0 {
@@ -200,7 +200,7 @@ func newBatchList(app *cli.App) *cobra.Command {
 // rateOf is how fast a batch is, or was; "" while that cannot be told.
 func rateOf(b *client.Batch) string {
 	if r := b.Rate(time.Now()); r > 0 {
-		return fmt.Sprintf("%.3g/s", r)
+		return cli.Rate(r)
 	}
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -106,7 +107,7 @@ func watchNode(ctx context.Context, app *cli.App, c *client.Client, every time.D
 			now := st.Tasks["completed"] + st.Tasks["failed"] + st.Tasks["cancelled"]
 			rate := ""
 			if !last.IsZero() {
-				rate = fmt.Sprintf(", %.0f ended/s", float64(now-ended)/time.Since(last).Seconds())
+				rate = ", " + strings.Replace(cli.Rate(float64(now-ended)/time.Since(last).Seconds()), "/", " ended/", 1)
 			}
 			ended, last = now, time.Now()
 			_, err = fmt.Fprintf(app.Out, "%s  pending %d, running %d, completed %d, failed %d, cancelled %d%s\n", last.Format("15:04:05"),

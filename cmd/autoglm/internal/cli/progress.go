@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"time"
 
@@ -78,14 +79,45 @@ func (p *Progress) Done() {
 	fmt.Fprintln(p.w, p.line())
 }
 
-func (p *Progress) line() string {
-	took := time.Since(p.begun)
-	s := fmt.Sprintf("%s: %d", p.label, p.n)
-	if p.total > 0 {
-		s = fmt.Sprintf("%s: %d of %d", p.label, p.n, p.total)
+func (p *Progress) line() string { return progressLine(p.label, p.n, p.total, time.Since(p.begun)) }
+
+// progressLine describes the count, the rate and the time left. A total of 0 is not known.
+func progressLine(label string, done, total int64, took time.Duration) string {
+	s := fmt.Sprintf("%s: %d", label, done)
+	if total > 0 {
+		s += fmt.Sprintf(" of %d", total)
 	}
-	if took >= time.Second {
-		s += fmt.Sprintf(" in %v, %.0f/s", took.Round(time.Second), float64(p.n)/took.Seconds())
+	if took < time.Second {
+		return s
+	}
+	s += fmt.Sprintf(" in %v", took.Round(time.Second))
+	if done == 0 {
+		return s
+	}
+	rate := float64(done) / took.Seconds()
+	s += ", " + Rate(rate)
+	if done < total {
+		s += fmt.Sprintf(", %v left", TimeLeft(total-done, rate))
 	}
 	return s
+}
+
+// Rate formats a rate in the smallest unit of time in which it is at least 1, like "12/min".
+func Rate(perSecond float64) string {
+	rate, unit := perSecond, "s"
+	for _, next := range []string{"min", "h"} {
+		if rate > 0 && rate < 1 {
+			rate, unit = rate*60, next
+		}
+	}
+	if rate > 0 && rate < 10 {
+		return fmt.Sprintf("%.1f/%s", rate, unit)
+	}
+	return fmt.Sprintf("%.0f/%s", rate, unit)
+}
+
+// TimeLeft returns how long count items take at a rate above 0, in whole seconds.
+func TimeLeft(count int64, perSecond float64) time.Duration {
+	const secondsMax = 1 << 32 // The result must fit into a Duration.
+	return time.Duration(min(math.Ceil(float64(count)/perSecond), secondsMax)) * time.Second
 }
