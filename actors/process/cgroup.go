@@ -43,22 +43,8 @@ var delegated = sync.OnceValue(func() capabilities {
 
 // ownGroup is the folder of this process' cgroup, from /proc/self/mountinfo and /proc/self/cgroup; empty where there is no cgroup v2.
 func ownGroup(mounts, own string) string {
-	path := ""
-	for line := range strings.Lines(own) {
-		if p, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "0::"); ok {
-			path = p
-		}
-	}
-	for line := range strings.Lines(mounts) {
-		front, back, _ := strings.Cut(line, " - ")
-		f := strings.Fields(front) // id parent device root mountpoint …
-		if path == "" || len(f) < 5 || !strings.HasPrefix(back, cgroup2Magic+" ") {
-			continue
-		}
-		below, ok := strings.CutPrefix(path+"/", strings.TrimSuffix(f[3], "/")+"/")
-		if ok {
-			return filepath.Join(strings.ReplaceAll(f[4], `\040`, " "), below)
-		}
+	if dirs := groupFolders(mounts, own, ""); len(dirs) > 0 {
+		return dirs[0]
 	}
 	return ""
 }
