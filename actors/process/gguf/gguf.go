@@ -29,6 +29,7 @@ type Info struct {
 	Splits       uint64 // files that the model is split into; 0 or 1 for one
 	Tensors      uint64
 	Size         int64 // bytes that the file must have
+	Shape        Shape
 }
 
 // ErrDamaged is in every error about the file's content.
@@ -57,7 +58,7 @@ func Check(path string) (Info, error) {
 
 // Read checks a header of a file of size bytes.
 func Read(r io.Reader, size int64) (Info, error) {
-	d := &decoder{r: bufio.NewReaderSize(r, 1<<16), size: size, align: 32}
+	d := &decoder{r: bufio.NewReaderSize(r, 1<<16), size: size, align: 32, sizes: sizes{}}
 	info := d.header()
 	switch {
 	case d.err == nil:
@@ -75,6 +76,8 @@ type decoder struct {
 	size  int64
 	align uint64
 	err   error
+
+	sizes sizes // the header's values that Shape is computed from
 }
 
 func (d *decoder) fail(format string, args ...any) {
@@ -106,6 +109,7 @@ func (d *decoder) header() (info Info) {
 	for i := uint64(0); i < keys && d.err == nil; i++ {
 		d.pair(&info)
 	}
+	info.Shape = d.sizes.shape(info.Architecture)
 	var end uint64 // of the tensor data, from its own start
 	for i := uint64(0); i < info.Tensors && d.err == nil; i++ {
 		end = max(end, d.tensor())
@@ -145,6 +149,12 @@ func (d *decoder) pair(info *Info) {
 		}
 	case key == "split.count" && kind == kindU16:
 		info.Splits = uint64(d.u16())
+	case key == "tokenizer.ggml.tokens" && kind == kindList:
+		of, n := d.u32(), d.u64()
+		d.sizes[key] = []int64{int64(min(n, sizeMax))}
+		d.skipList(of, n, 0)
+	case isSizeKey(key) && len(d.sizes) < sizeKeysMax:
+		d.sizes[key] = d.integers(kind)
 	default:
 		d.skip(kind, 0)
 	}
@@ -196,8 +206,10 @@ func (d *decoder) tensor() (end uint64) {
 const (
 	kindU16  = 2
 	kindU32  = 4
+	kindF32  = 6
 	kindText = 8
 	kindList = 9
+	kindF64  = 12
 )
 
 // widths are the bytes of each kind of fixed size.
@@ -213,20 +225,43 @@ func (d *decoder) skip(kind uint32, depth int) {
 		d.discard(d.u64())
 	case kind == kindList && depth < depthMax:
 		of, n := d.u32(), d.u64()
-		if width, fixed := widths[of]; fixed {
-			if n > math.MaxInt64/8 {
-				d.fail("a list of %d values", n)
-				return
-			}
-			d.discard(n * uint64(width))
-			return
-		}
-		for i := uint64(0); i < n && d.err == nil; i++ { // each takes at least 8 bytes of the file, so it ends
-			d.skip(of, depth+1)
-		}
+		d.skipList(of, n, depth)
 	default:
 		d.fail("a value of unknown kind %d", kind)
 	}
+}
+
+// skipList skips the n values of a list, which have the kind of.
+func (d *decoder) skipList(of uint32, n uint64, depth int) {
+	if width, fixed := widths[of]; fixed {
+		if n > math.MaxInt64/8 {
+			d.fail("a list of %d values", n)
+			return
+		}
+		d.discard(n * uint64(width))
+		return
+	}
+	for i := uint64(0); i < n && d.err == nil; i++ { // each takes at least 8 bytes of the file, so it ends
+		d.skip(of, depth+1)
+	}
+}
+
+// integers reads an integer, or a list with an integer for each layer. It skips other values.
+func (d *decoder) integers(kind uint32) (values []int64) {
+	of, n := kind, uint64(1)
+	if kind == kindList {
+		of, n = d.u32(), d.u64()
+	}
+	if of == kindF32 || of == kindF64 || widths[of] == 0 || n > layersMax {
+		d.skipList(of, n, 0)
+		return nil
+	}
+	for i := uint64(0); i < n && d.err == nil; i++ {
+		var b [8]byte
+		copy(b[:], d.bytes(uint64(widths[of])))
+		values = append(values, int64(min(binary.LittleEndian.Uint64(b[:]), sizeMax)))
+	}
+	return values
 }
 
 func (d *decoder) discard(n uint64) {
