@@ -35,7 +35,14 @@ func TestNoKeysWhileAnOldNodeIsIn(t *testing.T) {
 	old.Knows = member.KnowsComing
 	table := map[string]any{"input_file_id": "file-x", "table": map[string]any{"questions": []any{map[string]any{"column": "c", "question": "q"}}}}
 	require.Contains(t, l.ask(l.root, "POST", "/v1/batches", table, 409)["error"].(map[string]any)["message"], "old (v0.9)")
+	old.Knows = member.KnowsSources
+	effort := map[string]any{"prompt": "p", "reasoning_effort": "none"}
+	params := map[string]any{"steps": []any{map[string]any{"prompt": "p", "params": map[string]any{"top_k": 20}}}}
+	require.Contains(t, l.ask(l.root, "POST", "/v1/tasks", effort, 409)["detail"], "old (v0.9)")
+	require.Contains(t, l.ask(l.root, "POST", "/v1/tasks", params, 409)["detail"], "old (v0.9)")
 	old.Knows = member.KnowsAll
+	l.ask(l.root, "POST", "/v1/tasks", effort, 201)
+	l.ask(l.root, "POST", "/v1/tasks", params, 201)
 	l.ask(l.root, "POST", "/v1/batches", table, 404)
 	l.ask(l.root, "POST", "/v1/tasks", lanes, 201)
 	l.ask(l.root, "POST", "/v1/tasks", steps, 201)

@@ -23,6 +23,9 @@ type data struct {
 	State        task.State        `json:"state"`
 	Version      uint64            `json:"version"` // in which the task became final
 	Answer       *string           `json:"answer,omitempty"`
+	Reasoning    string            `json:"reasoning,omitempty"`
+	Warning      string            `json:"warning,omitempty"`
+	Incomplete   task.Incomplete   `json:"incomplete,omitempty"`
 	Status       int               `json:"status_code,omitempty"` // of the engine's answer to a request
 	Response     json.RawMessage   `json:"response,omitempty"`    // that answer
 	FinishReason string            `json:"finish_reason,omitempty"`
@@ -60,6 +63,7 @@ func Body(id string, r task.Record) ([]byte, error) {
 	case task.Completed:
 		text := r.Text()
 		d.Answer = &text
+		d.Reasoning, d.Warning, d.Incomplete = r.Reasoning(), r.Warning(), r.Incomplete()
 		if n := len(r.Answers); n > 0 {
 			d.Status, d.Response = r.Answers[n-1].Status, r.Answers[n-1].Body
 		}

@@ -254,12 +254,13 @@ func TestBody(t *testing.T) {
 	require.Equal(t, fault.Invalid, fault.KindOf(err))
 
 	step := task.Answer{Text: "one", PromptTokens: 3, OutputTokens: 2}
-	last := task.Answer{Text: "", FinishReason: "stop", Model: "glm", PromptTokens: 5, OutputTokens: 4, DataSHA256: "ab"}
+	last := task.Answer{Text: "", Reasoning: "hm", FinishReason: "stop", Model: "glm", PromptTokens: 5, OutputTokens: 4, DataSHA256: "ab"}
 	completed := apply(t, running, task.Fact{Event: task.StepDone, At: t0, Answer: &step}, task.Fact{Event: task.Claimed, At: t0, Attempt: 2},
 		task.Fact{Event: task.Answered, At: t0.Add(time.Second), Answer: &last})
 	b, err := Body("t1", completed)
 	require.NoError(t, err)
 	require.JSONEq(t, `{"type":"task.completed","timestamp":"2026-05-06T06:08:10Z","data":{"task_id":"t1","state":"completed","version":5,
+		"reasoning":"hm","incomplete":"empty","warning":"the answer is empty",
 		"answer":"","finish_reason":"stop","model":"glm","prompt_tokens":8,"completion_tokens":6,"data_sha256":"ab","attempts":2,
 		"created_at":"2026-05-06T06:08:09Z","ended_at":"2026-05-06T06:08:10Z","metadata":{"k":"v"}}}`, string(b))
 

@@ -60,6 +60,9 @@ type Request struct {
 	TraceState  string          // W3C tracestate beside it
 	Baggage     string          // W3C baggage of the client
 
+	ReasoningEffort string                     // one of task.ReasoningEfforts; "": what the engine's settings say
+	Params          map[string]json.RawMessage // further fields of the request; read only
+
 	// Of a whole OpenAI request, in place of the messages and all settings: where it goes, and what is sent, with Model in it
 	// already. Raw nil: chat.
 	Endpoint string
@@ -71,6 +74,7 @@ type Request struct {
 // Response is what an engine said.
 type Response struct {
 	Text         string
+	Reasoning    string // the thinking of the model, which is not in Text
 	FinishReason string // stop, length, …
 	Model        string
 	PromptTokens int

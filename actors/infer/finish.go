@@ -18,19 +18,17 @@ const (
 	finishBroken               // by the engine, a gateway or the network: what there is of the answer is a part
 )
 
-var finishes = map[finish][]string{
-	finishCut:  {"length", "max_tokens", "max_output_tokens", "model_length", "model_context_window_exceeded"},
-	finishHeld: {"content_filter", "sensitive", "safety"},
-	finishBroken: {"abort", "aborted", "error", "network_error", "cancelled", "canceled", "timeout", "internal_error", "server_error",
-		"insufficient_system_resource", "rate_limit_exceeded", "vector_store_timeout"},
-}
+var brokenReasons = []string{"abort", "aborted", "error", "network_error", "cancelled", "canceled", "timeout", "internal_error",
+	"server_error", "insufficient_system_resource", "rate_limit_exceeded", "vector_store_timeout"}
 
 func finishOf(reason string) finish {
-	reason = strings.ToLower(reason)
-	for e, words := range finishes {
-		if slices.Contains(words, reason) {
-			return e
-		}
+	switch incomplete := task.IncompleteOf(reason); {
+	case incomplete == task.CutOff:
+		return finishCut
+	case incomplete == task.Filtered:
+		return finishHeld
+	case slices.Contains(brokenReasons, strings.ToLower(reason)):
+		return finishBroken
 	}
 	return finishDone
 }

@@ -40,6 +40,7 @@ type HTTPOptions struct {
 	Temperature    string            // of tasks that set none: see ParseTemperature
 	MaxTokensField string            // MaxTokens or MaxCompletionTokens; empty: MaxTokens, unless the engine asks for the other
 	Log            *slog.Logger      // hears what the engine turned out to refuse; nil: nobody does
+	Defaults       Defaults          // for tasks that do not set these parameters
 
 	Dial func(ctx context.Context) (net.Conn, error) // in place of the URL's address; nil: that is called
 }
@@ -87,6 +88,9 @@ func NewHTTP(o HTTPOptions) (*HTTP, error) {
 	}
 	temperature, err := ParseTemperature(o.Temperature)
 	if err != nil {
+		return nil, err
+	}
+	if err := o.Defaults.Check(); err != nil {
 		return nil, err
 	}
 	setDefaults(&o)

@@ -77,6 +77,7 @@ func (r *Runner) Prepare(ctx context.Context, models []string, w *task.Work) (*R
 	return &Request{
 		Model: model, Messages: ask.Messages, MaxTokens: ask.MaxTokens, Temperature: ask.Temperature, TopP: spec.TopP,
 		Seed: spec.Seed, Stop: spec.Stop, Format: ask.Format, Key: keyOf(w), Trace: w.Record.Trace, TraceState: w.Record.TraceState, Baggage: w.Record.Baggage,
+		ReasoningEffort: ask.ReasoningEffort, Params: ask.Params,
 	}, a, nil
 }
 
@@ -108,7 +109,7 @@ func (r *Runner) Ask(ctx context.Context, e Engine, q *Request, w *task.Work, a 
 	}
 	a.EndedAt = r.Now()
 	r.Meter.Observe(meter.PhaseRun, a.EndedAt.Sub(a.StartedAt))
-	a.Status, a.Body = res.Status, res.Raw
+	a.Status, a.Body, a.Reasoning = res.Status, res.Raw, res.Reasoning
 	a.Text, a.FinishReason, a.Model, a.PromptTokens, a.OutputTokens = res.Text, res.FinishReason, res.Model, res.PromptTokens, res.OutputTokens
 	if a.Warning = res.Warning; res.Truncated {
 		r.Meter.Truncated.WithLabelValues(e.Name()).Inc()

@@ -20,12 +20,14 @@ type Result struct {
 	CustomID   string            `json:"custom_id,omitempty" doc:"custom_id of the line, if the task is a line of a batch."`
 	Prompt     string            `json:"prompt,omitempty" doc:"With ?prompt=true: the prompt, or the messages or the request as JSON."`
 	Answer     string            `json:"answer,omitempty"`
+	Reasoning  string            `json:"reasoning,omitempty" doc:"The thinking of the model before the last answer."`
 	Answers    []string          `json:"answers,omitempty" doc:"One answer for each step, for tasks with steps."`
 	Response   *Response         `json:"response,omitempty" doc:"The engine's complete response to a request, also if it is an error."`
 	Error      *task.Failure     `json:"error,omitempty"`
 	Model      string            `json:"model,omitempty" doc:"Name of the model as reported by the engine, or as submitted."`
 	Finish     string            `json:"finish_reason,omitempty"`
-	Warning    string            `json:"warning,omitempty" doc:"Possible problem with an answer, for example that the engine truncated the prompt."`
+	Warning    string            `json:"warning,omitempty" doc:"Possible problems with the answers, separated by semicolons. For example, the answer was cut off."`
+	Incomplete task.Incomplete   `json:"incomplete,omitempty" enum:"cut_off,filtered,empty" doc:"Set if the task is completed, but its answer is not complete. Do not use such an answer as a complete one."`
 	Engine     string            `json:"engine,omitempty" doc:"Engine of the latest attempt."`
 	Attempt    uint32            `json:"attempt,omitempty" doc:"Number of attempts."`
 	Usage      *Usage            `json:"usage,omitempty"`
@@ -57,6 +59,7 @@ func Of(id string, r *task.Record, prompt bool) Result {
 	if n := len(r.Answers); n > 0 {
 		a := &r.Answers[n-1]
 		v.Finish, v.Warning = a.FinishReason, r.Warning()
+		v.Reasoning, v.Incomplete = r.Reasoning(), r.Incomplete()
 		if !a.StartedAt.IsZero() {
 			v.RunSeconds = a.EndedAt.Sub(a.StartedAt).Seconds()
 		}
@@ -68,6 +71,13 @@ func Of(id string, r *task.Record, prompt bool) Result {
 		v.Engine, v.StartedAt = r.Attempts[n-1].Engine, moment(r.Attempts[n-1].ClaimedAt)
 	}
 	return v
+}
+
+// Complete reports whether the task is completed with an answer that is neither cut off nor empty.
+// Only such an answer may be reused. Complete also reads finish_reason, because nodes of earlier
+// versions do not set Incomplete.
+func (r *Result) Complete() bool {
+	return r.State == task.Completed && r.Incomplete == "" && task.IncompleteOf(r.Finish) == ""
 }
 
 // Line is the result as JSON that is one line for every reader.

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +20,9 @@ type Ask struct {
 	Format      json.RawMessage
 	Part        *Part // of a map, for its answer
 	Tool        *Call // in place of all the rest
+
+	ReasoningEffort string
+	Params          map[string]json.RawMessage // shared with the Spec: read only
 }
 
 // ErrNeedsData says that the question cannot be made without the data.
@@ -43,7 +47,8 @@ func (r *Record) Conversation() []Message {
 func (r *Record) ask(data *string, rendered bool) (Ask, error) {
 	s := r.Spec
 	at, past := s.walk(r.Answers)
-	a := Ask{DataAt: -1, MaxTokens: s.MaxTokens, Temperature: s.Temperature, Format: s.formatAt(at)}
+	a := Ask{DataAt: -1, MaxTokens: s.MaxTokens, Temperature: s.Temperature, Format: s.formatAt(at),
+		ReasoningEffort: s.ReasoningEffort, Params: s.Params}
 	e := &scene{spec: s, past: past, data: data, rendered: rendered}
 	step := s.step(at.question)
 	if step != nil && step.tool() {
@@ -74,6 +79,8 @@ func (r *Record) ask(data *string, rendered bool) (Ask, error) {
 		if step.Temperature != nil {
 			a.Temperature = step.Temperature
 		}
+		a.ReasoningEffort = cmp.Or(step.ReasoningEffort, s.ReasoningEffort)
+		a.Params = overrideParams(s.Params, step.Params)
 	}
 	a.Messages = slices.Clone(lead)
 	if history {

@@ -50,7 +50,8 @@ type Fact struct {
 
 // Answer is what an engine said, with what it took. rowWriter writes each field.
 type Answer struct {
-	Text string `json:"text,omitempty"` // empty for a request: see Content
+	Text      string `json:"text,omitempty"`      // empty for a request: see Content
+	Reasoning string `json:"reasoning,omitempty"` // the thinking before Text; empty for a request
 
 	Status int             `json:"status,omitempty"` // HTTP's, of a request
 	Body   json.RawMessage `json:"body,omitempty"`   // the engine's whole answer to a request
@@ -223,16 +224,6 @@ func (r *Record) Tokens() Tokens {
 	return n
 }
 
-// Warning is the first that an answer has, or "".
-func (r *Record) Warning() string {
-	for i := range r.Answers {
-		if w := r.Answers[i].Warning; w != "" {
-			return w
-		}
-	}
-	return ""
-}
-
 // TraceID is the id in Trace, 32 hex digits; "" without a trace.
 func (r *Record) TraceID() string {
 	const at, end = 3, 3 + 32 // 00-ID-…
@@ -388,7 +379,7 @@ func (r *Record) endAttempt(f Fact) {
 	}
 	if f.Answer != nil {
 		meta := *f.Answer
-		meta.Text, meta.Body = "", nil // they are kept once, in Answers
+		meta.Text, meta.Reasoning, meta.Body = "", "", nil // they are kept once, in Answers
 		last.Answer = &meta
 	}
 	r.Attempts = a

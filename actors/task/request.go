@@ -1,7 +1,6 @@
 package task
 
 import (
-	"bytes"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -120,7 +119,8 @@ func (s *Spec) validateRequest() error {
 		return err
 	}
 	for field, given := range map[string]bool{"system": s.System != "", "steps": len(s.Steps) > 0, "data_url": s.DataURL != "", "max_tokens": s.MaxTokens != 0,
-		"temperature": s.Temperature != nil, "top_p": s.TopP != nil, "seed": s.Seed != nil, "stop": len(s.Stop) > 0, "response_format": len(s.Format) > 0, "repair": s.Repair != nil} {
+		"temperature": s.Temperature != nil, "top_p": s.TopP != nil, "seed": s.Seed != nil, "stop": len(s.Stop) > 0, "response_format": len(s.Format) > 0, "repair": s.Repair != nil,
+		"reasoning_effort": s.ReasoningEffort != "", "params": len(s.Params) > 0} {
 		if given {
 			return bad(field, "cannot be combined with request: set it in the request itself")
 		}
@@ -163,31 +163,47 @@ func RequestFor(body json.RawMessage, model string) (json.RawMessage, error) {
 	return WithField(body, "model", name)
 }
 
-// Content is the text of an answer, also of one that is a whole body; "" when it has none (embeddings).
+// Content returns the text of an answer without the thinking, also of an answer that is a whole
+// body. It returns "" if there is no text, as for embeddings.
 func (a *Answer) Content() string {
-	if t := a.Contents(); len(t) > 0 {
-		return t[0]
-	}
-	return ""
+	answer, _ := a.split()
+	return answer
 }
 
-// Contents are the texts of an answer: one, unless a request asked for several. A choice without content (a tool call, a
-// refusal) is left out.
+// split returns the text and the thinking of an answer. Of a whole body it reads the first choice.
+func (a *Answer) split() (answer, thinking string) {
+	if len(a.Body) == 0 {
+		return a.Text, a.Reasoning
+	}
+	replies := a.replies()
+	if len(replies) == 0 {
+		return "", ""
+	}
+	return replies[0].Split(IncompleteOf(a.FinishReason) == CutOff, true)
+}
+
+// Contents returns the texts of an answer as the client gets them: one, unless a request asked for
+// several. A choice without content, such as a tool call or a refusal, is left out.
 func (a *Answer) Contents() (texts []string) {
 	if len(a.Body) == 0 {
 		return []string{a.Text}
 	}
+	for _, m := range a.replies() {
+		texts = append(texts, m.Content.Text)
+	}
+	return texts
+}
+
+// replies reads the messages with content from a whole body of any endpoint.
+func (a *Answer) replies() (all []Reply) {
 	var body struct {
 		Choices []struct {
 			Text    *string `json:"text"`
-			Message struct {
-				Content Content `json:"content"`
-			} `json:"message"`
+			Message Reply   `json:"message"`
 		} `json:"choices"`
 		Output []struct {
-			Content []struct {
-				Text string `json:"text"`
-			} `json:"content"`
+			Type    string        `json:"type"`
+			Content []contentPart `json:"content"`
 		} `json:"output"`
 	}
 	if json.Unmarshal(a.Body, &body) != nil {
@@ -196,48 +212,23 @@ func (a *Answer) Contents() (texts []string) {
 	for _, c := range body.Choices {
 		switch {
 		case c.Message.Content.Set:
-			texts = append(texts, c.Message.Content.Text)
+			all = append(all, c.Message)
 		case c.Text != nil:
-			texts = append(texts, *c.Text)
+			all = append(all, Reply{Content: Content{Text: *c.Text}})
 		}
 	}
-	var said strings.Builder
+	var parts []contentPart
 	for _, o := range body.Output {
 		for _, p := range o.Content {
-			said.WriteString(p.Text)
+			if o.Type == "reasoning" {
+				p.Type = o.Type
+			}
+			parts = append(parts, p)
 		}
 	}
 	if len(body.Output) > 0 {
-		texts = append(texts, said.String())
+		text, thinking := joinParts(parts)
+		all = append(all, Reply{Content: Content{Text: text, Thinking: thinking}})
 	}
-	return texts
-}
-
-// Content is a message's content as engines write it: a string, null, or a list of text parts.
-type Content struct {
-	Text string
-	Set  bool // it was not null
-}
-
-// UnmarshalJSON takes each of the three forms.
-func (c *Content) UnmarshalJSON(b []byte) error {
-	if bytes.Equal(b, []byte("null")) {
-		return nil
-	}
-	c.Set = true
-	if len(b) > 0 && b[0] == '[' {
-		var parts []struct {
-			Text string `json:"text"`
-		}
-		if err := json.Unmarshal(b, &parts); err != nil {
-			return err
-		}
-		var s strings.Builder
-		for _, p := range parts {
-			s.WriteString(p.Text)
-		}
-		c.Text = s.String()
-		return nil
-	}
-	return json.Unmarshal(b, &c.Text)
+	return all
 }

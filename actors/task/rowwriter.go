@@ -101,12 +101,15 @@ func (w *rowWriter) spec(s *Spec) {
 	pointer(w, "retry", s.Retry)
 	w.value("metadata", &s.Metadata, len(s.Metadata) > 0)
 	w.text("retry_of", s.RetryOf)
+	w.text("reasoning_effort", s.ReasoningEffort)
+	w.value("params", &s.Params, len(s.Params) > 0)
 	w.buf.WriteByte('}')
 }
 
 func (w *rowWriter) answer(a *Answer) {
 	w.buf.WriteByte('{')
 	w.text("text", a.Text)
+	w.text("reasoning", a.Reasoning)
 	w.signed("status", int64(a.Status))
 	w.value("body", &a.Body, len(a.Body) > 0)
 	w.text("finish_reason", a.FinishReason)

@@ -33,6 +33,9 @@ func fillRandomly(t *testing.T, r *rand.Rand, v reflect.Value) {
 	case *json.RawMessage:
 		*p = json.RawMessage([]string{"", `{ "a": "<" }`, "null"}[r.IntN(3)])
 		return
+	case *map[string]json.RawMessage:
+		*p = []map[string]json.RawMessage{{}, {"b": json.RawMessage(`{ "c": "<" }`), "a": nil}}[r.IntN(2)]
+		return
 	case *map[string]string:
 		*p = []map[string]string{{}, {"b": "<", "a": "\n"}}[r.IntN(2)]
 		return

@@ -18,11 +18,11 @@ func (r *Record) SizeMax() int {
 	for _, a := range r.Attempts {
 		n += failureSize(a.Error) + textSize(a.Node) + textSize(a.Engine)
 		if a.Answer != nil {
-			n += placeSize(a.Answer.Second)
+			n += placeSize(a.Answer.Second) + textSize(a.Answer.Warning)
 		}
 	}
 	for _, a := range r.Answers {
-		n += textSize(a.Text) + len(a.Body) + textSize(a.Model) + placeSize(a.Second) + 9*sizePart
+		n += textSize(a.Text) + textSize(a.Reasoning) + textSize(a.Warning) + len(a.Body) + textSize(a.Model) + placeSize(a.Second) + 9*sizePart
 	}
 	if p := r.Repair; p != nil {
 		n += textSize(p.Text) + textSize(p.Error)
@@ -35,7 +35,7 @@ func (r *Record) SizeMax() int {
 	if s == nil {
 		return n
 	}
-	n += len(s.Request) + textSize(s.Endpoint)
+	n += len(s.Request) + textSize(s.Endpoint) + paramsJSONSize(s.ReasoningEffort, s.Params)
 	n += textSize(s.ID) + textSize(s.Prompt) + textSize(s.System) + textSize(s.Model) + len(s.Format) + textSize(s.DataURL) + textSize(s.CallbackURL) + textSize(s.RetryOf)
 	for _, m := range s.Messages {
 		n += textSize(m.Role) + textSize(m.Content) + sizePart

@@ -57,6 +57,9 @@ type Spec struct {
 	Retry       *Retry            `json:"retry,omitempty"`
 	Metadata    map[string]string `json:"metadata,omitempty" doc:"Your own data. It is returned with the task and can be used as a filter."`
 	RetryOf     string            `json:"retry_of,omitempty" doc:"Id of the failed task that this one retries. POST /v1/dead/retry sets it." maxLength:"256"`
+
+	ReasoningEffort string                     `json:"reasoning_effort,omitempty" doc:"How much the model thinks before it answers; none switches thinking off. Empty: the engine's default." enum:"none,minimal,low,medium,high,xhigh,max"`
+	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of the request to the engine, like {\"top_k\":20}. null removes a default of the engine's settings."`
 }
 
 // Message is one turn of a conversation.
@@ -82,7 +85,7 @@ func (s *Spec) PriorityOr() int {
 
 // Bytes is what the task keeps of its client's words, for quotas.
 func (s *Spec) Bytes() int {
-	n := len(s.Prompt) + len(s.System) + len(s.Request) + len(s.Format)
+	n := len(s.Prompt) + len(s.System) + len(s.Request) + len(s.Format) + paramsSize(s.Params)
 	for _, m := range s.Messages {
 		n += len(m.Content)
 	}
@@ -198,6 +201,9 @@ func (s *Spec) checkFields() error {
 		if r.BackoffMin < 0 || r.BackoffMax < 0 || (r.BackoffMax > 0 && r.BackoffMin > r.BackoffMax) {
 			return bad("retry.backoff_min", "must be positive and at most backoff_max")
 		}
+	}
+	if err := s.checkParams(); err != nil {
+		return err
 	}
 	if err := checkURL(s.CallbackURL, "callback_url", "http", "https"); err != nil {
 		return err

@@ -46,6 +46,9 @@ type TaskStep struct {
 	Wasm        *WasmTool       `json:"wasm,omitempty" doc:"Instead of prompt: a function of a WASM module that the operator has installed."`
 	Map         *Map            `json:"map,omitempty" doc:"Instead of prompt: a question for each part of the data."`
 	Reduce      *Reduce         `json:"reduce,omitempty" doc:"With map: combines the answers for the parts."`
+
+	ReasoningEffort string                     `json:"reasoning_effort,omitempty" doc:"Reasoning effort for this step, instead of that of the task." enum:"none,minimal,low,medium,high,xhigh,max"`
+	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of the request. Each replaces the task's field of the same name."`
 }
 
 // Map asks the same of every part of the data.
@@ -134,7 +137,7 @@ func (s *Spec) NewForm() bool {
 
 // size is the bytes that count against PromptMax: all that a client may make long.
 func (s *TaskStep) size() int {
-	n := len(s.Text) + len(s.Prompt) + len(s.System) + len(s.Format)
+	n := len(s.Text) + len(s.Prompt) + len(s.System) + len(s.Format) + paramsSize(s.Params)
 	if h := s.HTTP; h != nil {
 		n += len(h.URL) + len(h.Body)
 		for k, v := range h.Headers {
@@ -156,6 +159,7 @@ func (s *TaskStep) size() int {
 // jsonSize bounds its JSON from above.
 func (s *TaskStep) jsonSize() int {
 	n := textSize(s.Text) + textSize(s.Name) + textSize(s.Prompt) + textSize(s.System) + textSize(s.Model) + len(s.Format) + 8*sizePart
+	n += paramsJSONSize(s.ReasoningEffort, s.Params)
 	if h := s.HTTP; h != nil {
 		n += textSize(h.Method) + textSize(h.URL) + len(h.Body) + 2*sizePart + len(h.RetryOn)*sizePart/4
 		for k, v := range h.Headers {
@@ -211,6 +215,12 @@ func (s *Spec) validateSteps() error {
 			return err
 		}
 		if err := checkModelName(step.Model, field+".model"); err != nil {
+			return err
+		}
+		if err := CheckReasoningEffort(step.ReasoningEffort, field+".reasoning_effort"); err != nil {
+			return err
+		}
+		if err := CheckParams(step.Params, field+".params"); err != nil {
 			return err
 		}
 		if step.Name != "" {

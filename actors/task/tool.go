@@ -134,7 +134,8 @@ func (s *TaskStep) validateTool(field string) error {
 	switch {
 	case s.HTTP != nil && s.Wasm != nil || s.Prompt != "" || s.Map != nil || s.Reduce != nil:
 		return bad("", "has more than one of prompt, map, http and wasm: use only one of them")
-	case s.System != "" || s.MaxTokens != 0 || s.Temperature != nil || s.History != nil || s.Repair != nil || s.Model != "":
+	case s.System != "" || s.MaxTokens != 0 || s.Temperature != nil || s.History != nil || s.Repair != nil || s.Model != "",
+		s.ReasoningEffort != "" || len(s.Params) > 0:
 		return bad("", "is a tool, which can be combined only with name and response_format")
 	case s.timeout() < 0:
 		return bad("", "has a timeout that is negative")

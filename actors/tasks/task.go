@@ -163,8 +163,14 @@ func (t *Task) running(c *context) {
 		e := task.StepDone
 		if r.Ends(&m.Answer) {
 			e = task.Answered
+		} else if err := r.CheckIntermediate(&m.Answer); err != nil {
+			t.lost(c, &task.Lost{Attempt: m.Attempt, Epoch: m.Epoch, Err: err}, false)
+			return
 		}
-		c.Commit(task.Fact{Event: e, At: clock(c), Attempt: m.Attempt, Answer: &m.Answer, Kept: t.policy().kept(len(m.Answer.Text) + len(m.Answer.Body)), Keeps: e == task.StepDone && t.policy().places()})
+		answer := m.Answer
+		answer.Reasoning = r.LimitReasoning(answer.Reasoning, e == task.Answered)
+		kept := t.policy().kept(len(answer.Text) + len(answer.Reasoning) + len(answer.Body))
+		c.Commit(task.Fact{Event: e, At: clock(c), Attempt: m.Attempt, Answer: &answer, Kept: kept, Keeps: e == task.StepDone && t.policy().places()})
 	case *task.Lost:
 		if m.Attempt != r.Attempt || m.Epoch != r.Epoch {
 			t.late(c)

@@ -69,6 +69,11 @@ func (s *Service) mayRun(ctx context.Context, spec *task.Spec, check *checker) e
 			return err
 		}
 	}
+	if s.o.Params != nil && spec.HasParams() {
+		if err := s.o.Params(); err != nil {
+			return err
+		}
+	}
 	if d := spec.LongestTimeout(); d > s.settings.Load().TimeoutMax {
 		return fault.New(fault.Invalid, "task.validate", "timeout", "is %v, which exceeds this node's task.timeout_max", d).WithRemedy("use at most %v", s.settings.Load().TimeoutMax)
 	}

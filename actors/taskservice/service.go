@@ -27,6 +27,7 @@ type Options struct {
 	Log    *slog.Logger     // nil: nothing is logged
 
 	Steps       func(ownLanes bool) error                                      // refuses steps in a form that a living node cannot read
+	Params      func() error                                                   // refuses reasoning_effort and params while a living node would ignore them
 	EnginesOf   func(ctx context.Context, nodes []cluster.Peer) Served         // what engines of other nodes serve
 	DataURL     func(url string) error                                         // refuses a URL that may never be read
 	CallbackURL func(url string) error                                         // refuses a URL that may never be called

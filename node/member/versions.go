@@ -21,7 +21,8 @@ const (
 	KnowsTables   = 9  // batches whose input is a table
 	KnowsSettings = 10 // settings that change at run time
 	KnowsSources  = 11 // sources and sinks of message brokers
-	KnowsAll      = KnowsSources
+	KnowsParams   = 12 // reasoning_effort and params of tasks and steps
+	KnowsAll      = KnowsParams
 )
 
 // VersionGate refuses what a living node does not know: its shards could be asked for it. One that is down and comes back old makes that

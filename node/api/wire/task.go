@@ -26,15 +26,17 @@ type Task struct {
 
 	task.Spec
 
-	Answer   string        `json:"answer,omitempty" doc:"The last answer."`
-	Response *Response     `json:"response,omitempty" doc:"The engine's complete response to a request, also if it is an error."`
-	Answers  []string      `json:"answers,omitempty" doc:"One answer for each finished step, for tasks with steps."`
-	Error    *task.Failure `json:"error,omitempty" doc:"Why the task or its latest attempt failed."`
-	Waits    *time.Time    `json:"waits_until,omitempty" doc:"A pending task does not start before this time."`
-	Attempts []Attempt     `json:"attempts,omitempty" doc:"The latest 20 attempts, with their place, time and duration."`
-	Warning  string        `json:"warning,omitempty" doc:"Possible problem with an answer, for example that the engine truncated the prompt."`
-	Usage    Usage         `json:"usage" doc:"Tokens of all answers, including those that did not match their response_format."`
-	Callback *Callback     `json:"callback,omitempty"`
+	Answer     string          `json:"answer,omitempty" doc:"The last answer."`
+	Reasoning  string          `json:"reasoning,omitempty" doc:"The thinking of the model before the last answer."`
+	Response   *Response       `json:"response,omitempty" doc:"The engine's complete response to a request, also if it is an error."`
+	Answers    []string        `json:"answers,omitempty" doc:"One answer for each finished step, for tasks with steps."`
+	Error      *task.Failure   `json:"error,omitempty" doc:"Why the task or its latest attempt failed."`
+	Waits      *time.Time      `json:"waits_until,omitempty" doc:"A pending task does not start before this time."`
+	Attempts   []Attempt       `json:"attempts,omitempty" doc:"The latest 20 attempts, with their place, time and duration."`
+	Warning    string          `json:"warning,omitempty" doc:"Possible problems with the answers, separated by semicolons. For example, the answer was cut off."`
+	Incomplete task.Incomplete `json:"incomplete,omitempty" enum:"cut_off,filtered,empty" doc:"Set if the task is completed, but its answer is not complete. Do not use such an answer as a complete one."`
+	Usage      Usage           `json:"usage" doc:"Tokens of all answers, including those that did not match their response_format."`
+	Callback   *Callback       `json:"callback,omitempty"`
 
 	RetriedAs string `json:"retried_as,omitempty" doc:"Id of the task that retries this failed one."`
 }
@@ -70,6 +72,7 @@ func TaskOf(id string, r *task.Record) *Task {
 		t.Priority = &p
 	}
 	t.ID, t.TraceID = id, r.TraceID()
+	t.Reasoning, t.Incomplete = r.Reasoning(), r.Incomplete()
 	if r.State == task.Pending && !r.AtOnce && r.NotBefore.After(r.UpdatedAt) {
 		t.Waits = moment(r.NotBefore)
 	}
@@ -134,7 +137,8 @@ type List struct {
 // names no model and got no answer.
 func ResultFrom(t *Task) Result {
 	v := Result{ID: t.ID, State: t.State, Answer: t.Answer, Answers: t.Answers, Response: t.Response, Error: t.Error, Model: t.Model,
-		Usage: &t.Usage, CreatedAt: &t.CreatedAt, EndedAt: t.EndedAt, Metadata: t.Metadata}
+		Usage: &t.Usage, CreatedAt: &t.CreatedAt, EndedAt: t.EndedAt, Metadata: t.Metadata,
+		Reasoning: t.Reasoning, Warning: t.Warning, Incomplete: t.Incomplete}
 	n := len(t.Attempts)
 	if n == 0 {
 		return v
