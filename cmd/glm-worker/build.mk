@@ -63,8 +63,8 @@ bin/glm-worker-arm64: $(GLM_SOURCES) cmd/glm-worker/build.mk
 		-ldflags '-s -w -linkmode external -extldflags "-static"' -tags netgo,osusergo -o $@ ./cmd/glm-worker
 
 # The packages with no C++ in them, which the race detector may compile again; the others it would cost minutes.
-GLM_PURE := ./cmd/glm-worker/chat ./cmd/glm-worker/engine ./cmd/glm-worker/grammar \
-	./cmd/glm-worker/jinja ./cmd/glm-worker/openai ./cmd/glm-worker/sample
+GLM_PURE := ./cmd/glm-worker/chat ./cmd/glm-worker/cores ./cmd/glm-worker/engine ./cmd/glm-worker/grammar \
+	./cmd/glm-worker/jinja ./cmd/glm-worker/openai ./cmd/glm-worker/sample ./cmd/glm-worker/wordpiece
 
 glm-test:
 	@$(GLM_ENV) go test -p $(GLM_JOBS) ./cmd/glm-worker/...

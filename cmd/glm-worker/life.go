@@ -29,7 +29,7 @@ type worker struct {
 	model    *llama.Model
 	context  *llama.Context
 	engine   *engine.Engine
-	template chat.Template
+	template chat.Template // nil for an embedding model
 }
 
 // errRefused marks a failure that another start would meet again.
@@ -58,9 +58,10 @@ func run(c config) (code int) {
 		w   *worker
 		err error
 	}
+	threads := func() int { return c.threads }
 	loaded, began := make(chan outcome, 1), time.Now()
 	go func() {
-		w, err := load(c)
+		w, err := load(c, threads)
 		loaded <- outcome{w, err}
 	}()
 	select {
@@ -68,14 +69,15 @@ func run(c config) (code int) {
 		if o.err != nil {
 			slog.Error("cannot load the model", "error", o.err)
 			_ = server.Close()
-			if errors.Is(o.err, errRefused) {
+			if errors.Is(o.err, errRefused) || errors.Is(o.err, llama.ErrUnsupported) {
 				return exitRefused
 			}
 			return exitFailed
 		}
 		api.Ready(o.w.served(c.name))
 		slog.Info("ready", "name", c.name, "model", o.w.model.Describe(), "parameters", o.w.model.Params(), "slots", c.slots,
-			"ctx", o.w.engine.Context(), "threads", c.threads, "cpu", cpulevel.Level(), "took", time.Since(began).Round(time.Millisecond))
+			"ctx", o.w.engine.Context(), "threads", c.threads, "embedding", o.w.model.Embedding(),
+			"cpu", cpulevel.Level(), "took", time.Since(began).Round(time.Millisecond))
 		return work(c, o.w, api, server, stop, served)
 	case <-stop: // nothing was accepted yet; the loading thread ends with the process
 		_ = server.Close()
@@ -125,7 +127,7 @@ func work(c config, w *worker, api *openai.Server, server *http.Server, stop <-c
 }
 
 // load checks the file, loads it and starts the engine.
-func load(c config) (*worker, error) {
+func load(c config, threads func() int) (*worker, error) {
 	info, err := gguf.Check(c.model)
 	if err == nil {
 		err = checkSplits(c.model, info)
@@ -143,16 +145,22 @@ func load(c config) (*worker, error) {
 	if c.ctx == 0 {
 		c.ctx = min(w.model.ContextTrained(), ctxDefaultMax)
 	}
+	if w.model.Encoder() { // it has no positions beyond its own length
+		c.ctx = min(c.ctx, w.model.ContextTrained())
+	}
 	w.context, err = w.model.NewContext(llama.Shape{Slots: c.slots, Tokens: c.ctx, Batch: c.batch, Threads: c.threads})
 	if err != nil {
 		w.close()
 		return nil, err
 	}
 	w.engine, err = engine.New(w.context, w.model.Vocab(chat.Ends(info.Architecture)...),
-		engine.Config{Slots: c.slots, Context: c.ctx, Batch: w.context.BatchMax(), Queue: c.queue})
+		engine.Config{Slots: c.slots, Context: c.ctx, Batch: w.context.BatchMax(), Queue: c.queue, Threads: threads})
 	if err != nil {
 		w.close()
 		return nil, err
+	}
+	if w.model.Embedding() {
+		return w, nil
 	}
 	source := w.model.Source()
 	source.Architecture, source.Template = info.Architecture, info.Template
@@ -182,7 +190,14 @@ func checkSplits(path string, first gguf.Info) error {
 }
 
 func (w *worker) served(name string) *openai.Model {
-	return &openai.Model{Name: name, Engine: w.engine, Chat: w.template, NewGrammar: w.model.NewGrammar, Loaded: time.Now()}
+	m := &openai.Model{Name: name, Engine: w.engine, Chat: w.template, NewGrammar: w.model.NewGrammar, Loaded: time.Now()}
+	if w.model.Embedding() {
+		m.Documents.Tokenize = w.model.Tokenize
+		m.Documents.Prefix, m.Documents.Suffix = w.model.Affixes()
+	} else {
+		m.Documents.Tokenize = w.template.Document
+	}
+	return m
 }
 
 // close frees everything in the order in which it depends.

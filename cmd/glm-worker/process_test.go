@@ -301,7 +301,7 @@ func TestUnusableModels(t *testing.T) {
 		"cut short":        good[:len(good)-1000],
 		"ends in its head": good[:5000],
 		"not a GGUF file":  []byte("hello, this is no model at all"),
-		`is \"bert\", which is a model for embeddings`:   bytes.Replace(good, []byte("glm4"), []byte("bert"), 1),
+		`is \"clip\", which is a model for images`:       bytes.Replace(good, []byte("glm4"), []byte("clip"), 1),
 		`is \"glm9\", which the embedded engine's llama`: bytes.Replace(good, []byte("glm4"), []byte("glm9"), 1),
 		"(tokenizer.chat_template) cannot be used":       gguftest.Model{Name: "m", Architecture: "qwen3", Layers: 1, End: "</s>", Template: "{% for"}.Bytes(),
 		"no token <sop>": bytes.Replace(good, []byte("<sop>"), []byte("<sob>"), 1),

@@ -13,7 +13,7 @@ type Token struct {
 	Logits bool // whether the next token's scores are wanted
 }
 
-// Backend is what the loop needs of a model. One goroutine calls it.
+// Backend is what the loop needs of a model. One goroutine calls it, except where noted.
 type Backend interface {
 	// Decode computes one batch. On ErrNoRoom nothing of it was kept; after any other error its slots are undefined.
 	Decode(batch []Token) error
@@ -22,8 +22,14 @@ type Backend interface {
 	// Drop forgets a slot's positions >= from, and returns how many it still holds: from, or 0 where the model cannot go
 	// on from there.
 	Drop(slot, from int) (kept int)
-	// Embed is the text's vector.
-	Embed(tokens []int32) ([]float32, error)
+	// Embed returns the vector of each text.
+	Embed(texts [][]int32) ([][]float32, error)
+	// SetThreads sets the number of threads for later calls of Decode and Embed.
+	SetThreads(n int)
+	// Operations counts the finished operations of the model, also during a call. Any goroutine may call it.
+	Operations() uint64
+	// Abort makes the running call of Decode or Embed and all later ones fail soon. Any goroutine may call it.
+	Abort()
 }
 
 // Matcher holds an answer to a grammar. It is made by the caller, then belongs to the engine, which closes it.

@@ -17,7 +17,8 @@ type Config struct {
 	Batch   int // tokens computed in one round; at least Slots, so that every answer moves in every round
 	Queue   int // requests waiting for a slot; one more is refused
 
-	Clock func() time.Time // time.Now if nil; tests bring their own
+	Threads func() int       // asked before each step; nil leaves the backend's number of threads
+	Clock   func() time.Time // time.Now if nil; tests bring their own
 }
 
 // Engine answers requests with one model. Its methods may be called from any goroutine.
@@ -37,18 +38,23 @@ type Engine struct {
 	stopped chan struct{} // closed when the loop has returned
 	broken  chan error    // holds at most one: the model fails again and again
 
-	counts counts
-	loop   loop
+	counts   counts
+	watchdog watchdog
+	loop     loop
 }
 
 // counts are written by the loop and read by Stats.
 type counts struct {
 	running, rounds, prompt, cached, answer, finished, failed, parked, embedded atomic.Int64
+
+	embedding atomic.Int64 // len(loop.embedding)
+	threads   atomic.Int64
 }
 
 // Stats are what an engine is doing and has done. The last group only grows.
 type Stats struct {
 	Slots, Running, Waiting int
+	Threads                 int // of the last step; 0 before the first one, and without Config.Threads
 
 	Rounds         int64 // batches computed
 	TokensPrompt   int64 // computed for prompts
@@ -78,6 +84,7 @@ func New(backend Backend, vocab Vocab, config Config) (*Engine, error) {
 	}
 	e.ends, e.banned = vocab.specials()
 	e.loop.slots = make([]slot, config.Slots)
+	e.loop.stepTokens = stepTokensMin(config)
 	go e.run()
 	return e, nil
 }
@@ -116,22 +123,6 @@ func (e *Engine) known(tokens []int32) error {
 		return fmt.Errorf("engine.submit: token %d is not in the vocabulary of %d", tokens[i], len(e.vocab.Pieces))
 	}
 	return nil
-}
-
-// Embed waits for a text's vector. It takes its turn between two rounds.
-func (e *Engine) Embed(ctx context.Context, tokens []int32) ([]float32, error) {
-	if len(tokens) == 0 || len(tokens) > e.config.Context {
-		return nil, &TooLong{Context: e.config.Context, Prompt: len(tokens)}
-	}
-	if err := e.known(tokens); err != nil {
-		return nil, err
-	}
-	result := make(chan embedded, 1)
-	if err := e.enqueue(ctx, &job{Request: Request{Prompt: tokens}, embed: result}); err != nil {
-		return nil, err
-	}
-	r := <-result // cancelling ctx ends the job, so something always comes
-	return r.vector, r.err
 }
 
 func (e *Engine) enqueue(ctx context.Context, j *job) error {
@@ -182,7 +173,7 @@ func (e *Engine) Stats() Stats {
 	e.mu.Unlock()
 	c := &e.counts
 	return Stats{
-		Slots: e.config.Slots, Running: int(c.running.Load()), Waiting: waiting,
+		Slots: e.config.Slots, Running: int(c.running.Load() + c.embedding.Load()), Waiting: waiting, Threads: int(c.threads.Load()),
 		Rounds: c.rounds.Load(), TokensPrompt: c.prompt.Load(), TokensCached: c.cached.Load(), TokensAnswer: c.answer.Load(),
 		Finished: c.finished.Load(), Failed: c.failed.Load(), Parked: c.parked.Load(), TokensEmbedded: c.embedded.Load(),
 	}
@@ -215,7 +206,9 @@ func (e *Engine) Close() {
 	e.mu.Lock()
 	e.draining = true
 	e.mu.Unlock()
-	e.cut.Store(true)
+	if !e.cut.Swap(true) {
+		e.backend.Abort()
+	}
 	e.nudge()
 	<-e.stopped
 }

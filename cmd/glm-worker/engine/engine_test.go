@@ -328,17 +328,36 @@ func TestFailuresAreReported(t *testing.T) {
 	require.Equal(t, "X", ask(t, e, asking("x")).Text)
 }
 
-func TestEmbed(t *testing.T) {
-	e := start(t, &enginetest.Model{}, small)
-	v, err := e.Embed(t.Context(), []int32{4, 1, 1})
+func TestThreadsChangeBetweenSteps(t *testing.T) {
+	var set []int
+	m := &enginetest.Model{OnThreads: func(n int) { set = append(set, n) }}
+	c := small
+	c.Threads = func() int { return 4 - min(m.Rounds()/2, 2) }
+	e := start(t, m, c)
+	require.Equal(t, "HELLO", ask(t, e, asking("hello")).Text)
+	require.Equal(t, []int{4, 3, 2}, set)
+}
+
+// A step that never ends is reported, and Close does not wait for it.
+func TestStalledStep(t *testing.T) {
+	var now atomic.Int64
+	entered, aborted := make(chan struct{}), make(chan struct{})
+	c := small
+	c.Clock = func() time.Time { return time.Unix(0, now.Load()) }
+	e := start(t, &enginetest.Model{OnAbort: func() { close(aborted) }, Before: func([]engine.Token) error {
+		close(entered)
+		<-aborted
+		return errors.New("aborted")
+	}}, c)
+	s, err := e.Submit(t.Context(), asking("hello"))
 	require.NoError(t, err)
-	require.Equal(t, []float32{0.6, 0.8}, v)
-	_, err = e.Embed(t.Context(), nil)
-	require.Error(t, err)
-	_, err = e.Embed(t.Context(), make([]int32, 257))
-	require.Error(t, err)
-	_, err = e.Embed(t.Context(), []int32{-1})
-	require.Error(t, err)
+	<-entered
+	require.False(t, e.Stalled())
+	now.Add(int64(time.Hour))
+	require.True(t, e.Stalled())
+	e.Close()
+	_, err = s.Wait(t.Context())
+	require.ErrorIs(t, err, engine.ErrDraining)
 }
 
 func TestDrainFinishesWhatWasAccepted(t *testing.T) {
@@ -394,6 +413,6 @@ func TestDrainHasALimit(t *testing.T) {
 	}
 	_, err := e.Submit(t.Context(), asking("x"))
 	require.ErrorIs(t, err, engine.ErrDraining)
-	_, err = e.Embed(t.Context(), []int32{1})
+	_, err = e.Embed(t.Context(), [][]int32{{1}})
 	require.ErrorIs(t, err, engine.ErrDraining)
 }

@@ -32,6 +32,9 @@ type loop struct {
 	scratch  sample.Scratch
 	batch    []Token
 	rows     []row
+
+	embedding  []*job // started embedding jobs, oldest first
+	stepTokens int    // limit of the next step; stepTokensMin <= stepTokens <= Config.Batch
 }
 
 // slot holds one answer, or what is left in the cache of the last one.
@@ -60,6 +63,7 @@ func (e *Engine) run() {
 	runtime.LockOSThread()
 	_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, decodeNice) // of this thread, on Linux; without it only latency suffers
 	defer close(e.stopped)
+	e.watchdog.watchThisThread()
 	for {
 		idle, draining := e.admit()
 		switch {
@@ -67,6 +71,7 @@ func (e *Engine) run() {
 			e.cutAll()
 			return
 		case !idle:
+			e.embedStep()
 			e.round()
 		case draining:
 			return
@@ -76,17 +81,14 @@ func (e *Engine) run() {
 	}
 }
 
-// admit moves waiting jobs into free slots and does at most one embedding. It ends jobs whose caller is gone.
+// admit moves waiting jobs into free slots. It ends jobs whose caller is gone.
 func (e *Engine) admit() (idle, draining bool) {
 	for i := range e.loop.slots {
 		if s := &e.loop.slots[i]; s.job != nil && s.job.ctx.Err() != nil {
 			e.release(i, context.Cause(s.job.ctx))
 		}
 	}
-	embedding := e.take(func(j *job) bool { return j.embed != nil })
-	if embedding != nil {
-		e.embed(embedding)
-	}
+	e.endEmbeddings(func(j *job) (bool, error) { return j.ctx.Err() != nil, context.Cause(j.ctx) })
 	for e.counts.running.Load() < int64(len(e.loop.slots)) {
 		j := e.take(func(j *job) bool { return j.embed == nil })
 		if j == nil {
@@ -96,7 +98,7 @@ func (e *Engine) admit() (idle, draining bool) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.counts.running.Load() == 0 && len(e.waiting) == 0, e.draining
+	return e.counts.running.Load() == 0 && len(e.loop.embedding) == 0 && len(e.waiting) == 0, e.draining
 }
 
 // take removes the oldest waiting job that is wanted.
@@ -110,17 +112,6 @@ func (e *Engine) take(want func(*job) bool) *job {
 	j := e.waiting[i]
 	e.waiting = slices.Delete(e.waiting, i, i+1)
 	return j
-}
-
-func (e *Engine) embed(j *job) {
-	vector, err := e.backend.Embed(j.Prompt)
-	if err == nil {
-		e.counts.embedded.Add(int64(len(j.Prompt)))
-		j.embed <- embedded{vector: vector}
-	} else {
-		e.counts.failed.Add(1)
-	}
-	j.end(err)
 }
 
 // place gives a job the free slot whose cache begins most like its prompt, and of equal ones the longest unused.
@@ -173,6 +164,7 @@ func (e *Engine) cutAll() {
 			e.release(i, ErrDraining)
 		}
 	}
+	e.endEmbeddings(func(*job) (bool, error) { return true, ErrDraining })
 	for j := e.take(func(*job) bool { return true }); j != nil; j = e.take(func(*job) bool { return true }) {
 		e.counts.failed.Add(1)
 		j.end(ErrDraining)
@@ -182,14 +174,14 @@ func (e *Engine) cutAll() {
 // round computes one batch and picks the tokens it yields. A batch for which there is no room is tried smaller; when
 // not even one token fits, the youngest answer makes room and is computed again later.
 func (e *Engine) round() {
-	limit := e.config.Batch
+	limit := e.loop.stepTokens
 	for {
 		parts := plan(e.sequences(), limit)
 		if len(parts) == 0 {
 			return // all that ran was parked or failed
 		}
 		e.fill(parts)
-		err := e.backend.Decode(e.loop.batch)
+		err := e.compute(len(e.loop.batch), func() error { return e.backend.Decode(e.loop.batch) })
 		switch {
 		case err == nil:
 			e.loop.failures = 0
@@ -207,6 +199,25 @@ func (e *Engine) round() {
 	}
 }
 
+// compute runs one step of the backend with the current number of threads, and sizes the next step
+// by the time that this one took.
+func (e *Engine) compute(tokens int, step func() error) error {
+	if e.config.Threads != nil {
+		if n := e.config.Threads(); e.counts.threads.Swap(int64(n)) != int64(n) {
+			e.backend.SetThreads(n)
+		}
+	}
+	began := e.config.Clock()
+	err := step()
+	switch {
+	case err == nil:
+		e.loop.stepTokens = nextStepTokens(e.config, e.loop.stepTokens, tokens, e.config.Clock().Sub(began))
+	case e.cut.Load():
+		return ErrDraining // Close has aborted the step
+	}
+	return err
+}
+
 func (e *Engine) sequences() []sequence {
 	var all []sequence
 	for i := range e.loop.slots {
@@ -221,6 +232,8 @@ func (e *Engine) sequences() []sequence {
 func (e *Engine) fill(parts []part) {
 	l := &e.loop
 	l.batch, l.rows = l.batch[:0], l.rows[:0]
+	// llama.cpp reads the weights once for each run of slots with consecutive numbers.
+	slices.SortFunc(parts, func(a, b part) int { return a.slot - b.slot })
 	for _, p := range parts {
 		s := &l.slots[p.slot]
 		for k := range p.n {
@@ -394,6 +407,11 @@ func (e *Engine) fail(parts []part, err error) {
 		e.loop.slots[p.slot].fed = 0
 		e.release(p.slot, fmt.Errorf("engine.round: %w", err))
 	}
+	e.countFailure(err)
+}
+
+// countFailure reports the engine as broken when too many steps in a row have failed.
+func (e *Engine) countFailure(err error) {
 	if e.loop.failures++; e.loop.failures == failuresMax {
 		select {
 		case e.broken <- fmt.Errorf("engine.round: %d rounds failed in a row, the last with: %w", failuresMax, err):

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // sequence is what planning knows of a slot in use.
@@ -74,4 +75,21 @@ func shared(a, b []int32) int {
 		}
 	}
 	return n
+}
+
+// stepTime is how long a step should take at most. Cancelled requests end, new requests start and
+// the number of threads changes only between steps.
+const stepTime = 2 * time.Second
+
+// stepTokensMin is the lowest limit for the tokens of a step. Every answer moves in each step, and
+// 32 tokens are enough that reading the weights does not take most of the time.
+func stepTokensMin(c Config) int { return min(c.Batch, c.Slots+32) }
+
+// nextStepTokens returns the limit for the next step, after a step that computed this many tokens.
+func nextStepTokens(c Config, limit, tokens int, took time.Duration) int {
+	fit := int(int64(tokens) * int64(stepTime) / int64(max(took, time.Microsecond)))
+	if took <= stepTime {
+		fit = max(fit, limit) // a small step is slower for each token, so it is no reason to lower the limit
+	}
+	return max(stepTokensMin(c), min(fit, c.Batch))
 }

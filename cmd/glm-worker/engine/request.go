@@ -163,18 +163,13 @@ func (s *Stream) tell() {
 	}
 }
 
-// job is a request inside the engine, or a text to embed.
+// job is a request inside the engine, or texts to embed.
 type job struct {
 	Request
 	stream *Stream
-	embed  chan<- embedded // not nil: Prompt is to be embedded
+	embed  *embedding      // if not nil, Request and stream are not used
 	ctx    context.Context // ends when the caller goes away
 	forget func() bool     // stops watching ctx
-}
-
-type embedded struct {
-	vector []float32
-	err    error
 }
 
 // end releases what a job holds. Every job ends once, by whoever takes it out of the queue or its slot.
@@ -184,10 +179,9 @@ func (j *job) end(err error) {
 		j.Matcher.Close()
 	}
 	switch {
-	case err == nil:
 	case j.embed != nil:
-		j.embed <- embedded{err: err} // has room for one
-	default:
+		j.embed.done <- err
+	case err != nil:
 		j.stream.fail(err)
 	}
 }

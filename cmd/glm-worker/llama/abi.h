@@ -72,7 +72,11 @@ enum {
     LLAMA_TOKEN_ATTR_RSTRIP = 1 << 8,
     LLAMA_VOCAB_TYPE_NONE = 0,
     LLAMA_VOCAB_TYPE_SPM = 1,
+    LLAMA_VOCAB_TYPE_WPM = 3,
     LLAMA_POOLING_TYPE_NONE = 0,
+    LLAMA_POOLING_TYPE_MEAN = 1,
+    LLAMA_POOLING_TYPE_CLS = 2,
+    LLAMA_POOLING_TYPE_LAST = 3,
 };
 
 void llama_log_set(void (*callback)(int level, const char *text, void *user), void *user);
@@ -87,6 +91,7 @@ int32_t llama_model_desc(const struct llama_model *, char *buf, size_t size);
 uint64_t llama_model_n_params(const struct llama_model *);
 int32_t llama_model_n_ctx_train(const struct llama_model *);
 int32_t llama_model_n_embd(const struct llama_model *);
+bool llama_model_is_recurrent(const struct llama_model *);
 bool llama_model_is_hybrid(const struct llama_model *);
 
 int32_t llama_vocab_n_tokens(const struct llama_vocab *);
@@ -111,9 +116,11 @@ void llama_memory_clear(struct llama_memory_i *, bool data);
 bool llama_memory_seq_rm(struct llama_memory_i *, int32_t seq, int32_t p0, int32_t p1);
 struct llama_batch llama_batch_init(int32_t n_tokens, int32_t embd, int32_t n_seq_max);
 void llama_batch_free(struct llama_batch);
+void llama_set_n_threads(struct llama_context *, int32_t n_threads, int32_t n_threads_batch);
 int32_t llama_decode(struct llama_context *, struct llama_batch);
 float *llama_get_logits_ith(struct llama_context *, int32_t i);
 float *llama_get_embeddings_ith(struct llama_context *, int32_t i);
+float *llama_get_embeddings_seq(struct llama_context *, int32_t seq);
 
 struct llama_sampler *llama_sampler_init_grammar(const struct llama_vocab *, const char *grammar, const char *root);
 void llama_sampler_apply(struct llama_sampler *, llama_token_data_array *);

@@ -47,10 +47,11 @@ func TestArchitectures(t *testing.T) {
 	for _, m := range regexp.MustCompile(`LLM_ARCH_\w+, +"([^"(]+)"`).FindAllStringSubmatch(table, -1) {
 		names = append(names, m[1])
 	}
-	require.ElementsMatch(t, names, slices.AppendSeq(slices.Clone(architectures), maps.Keys(others)))
+	require.ElementsMatch(t, names, slices.AppendSeq(slices.Concat(architectures, encoders), maps.Keys(others)))
 	require.NoError(t, Supports("qwen3"))
 	require.ErrorContains(t, Supports("qwen99"), `"qwen99", which the embedded engine's llama.cpp does not know; run the file with`)
-	require.ErrorContains(t, Supports("bert"), "a model for embeddings")
+	require.NoError(t, Supports("bert"))
+	require.ErrorContains(t, Supports("dream"), "a diffusion model")
 }
 
 // gguf computes sizes from a table of its own; ggml has the last word.

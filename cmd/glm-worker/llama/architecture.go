@@ -19,23 +19,22 @@ var architectures = strings.Fields(`
 	starcoder2 xverse
 `)
 
-// others are those that it knows and that write no text token by token.
+// encoders are the architectures that read a whole text at once and return only its vector.
+var encoders = strings.Fields(`bert gemma-embedding jina-bert-v2 jina-bert-v3 neo-bert nomic-bert nomic-bert-moe`)
+
+// others are those that it knows and that this worker cannot run.
 var others = map[string]string{
-	"bert": embeds, "gemma-embedding": embeds, "jina-bert-v2": embeds, "jina-bert-v3": embeds, "neo-bert": embeds,
-	"nomic-bert": embeds, "nomic-bert-moe": embeds, "t5encoder": embeds,
-	"dream": diffuses, "llada": diffuses, "llada-moe": diffuses, "rnd1": diffuses,
+	"t5encoder": "the encoder of a T5 model",
+	"dream":     diffuses, "llada": diffuses, "llada-moe": diffuses, "rnd1": diffuses,
 	"lfm2": "not usable with this version of llama.cpp", // it looks for a tensor under another name than files have
 	"clip": "a model for images", "gptj": "not implemented in llama.cpp", "t5": "a model with an encoder", "wavtokenizer-dec": "a model for sound",
 }
 
-const (
-	embeds   = "a model for embeddings"
-	diffuses = "a diffusion model"
-)
+const diffuses = "a diffusion model"
 
 // Supports refuses a model that this worker cannot answer with.
 func Supports(architecture string) error {
-	if slices.Contains(architectures, architecture) {
+	if slices.Contains(architectures, architecture) || slices.Contains(encoders, architecture) {
 		return nil
 	}
 	const remedy = "run the file with a server that supports it, such as a new llama-server, and name that server with --engine"

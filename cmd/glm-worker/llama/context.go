@@ -1,6 +1,19 @@
 package llama
 
+// #include <stdlib.h>
 // #include "abi.h"
+//
+// // control is shared between a running computation and other threads.
+// struct control { uint64_t operations; bool abort; };
+//
+// // llama.cpp calls after_operation after each operation of the model, and stops if it returns true.
+// static bool after_operation(struct control *c) {
+//     __atomic_fetch_add(&c->operations, 1, __ATOMIC_RELAXED);
+//     return __atomic_load_n(&c->abort, __ATOMIC_RELAXED);
+// }
+// static void *after_operation_address(void) { return after_operation; }
+// static uint64_t operations_of(struct control *c) { return __atomic_load_n(&c->operations, __ATOMIC_RELAXED); }
+// static void request_abort(struct control *c) { __atomic_store_n(&c->abort, true, __ATOMIC_RELAXED); }
 import "C"
 
 import (
@@ -15,23 +28,27 @@ import (
 // SlotsMax is the most sequences that llama.cpp decodes together.
 const SlotsMax = 256
 
+// microBatchMax is the most tokens that llama.cpp computes at once. It sizes the compute buffer.
+const microBatchMax = 512
+
 // Shape is the size of a context.
 type Shape struct {
 	Slots   int // sequences decoded together, at most SlotsMax
 	Tokens  int // room of each, in tokens
 	Batch   int // tokens in one call of Decode
-	Threads int // one is right on a busy machine: with two, a small model was up to 200 times slower
+	Threads int // until SetThreads changes it; see package cores
 }
 
 // Context holds the memory of running sequences. It belongs to the goroutine that decodes.
 type Context struct {
-	model *Model
-	shape Shape
-	ctx   *C.struct_llama_context
-	embed *C.struct_llama_context // made when the first embedding is asked for
-	batch C.struct_llama_batch
-	width int // values of an embedding
-	rows  columns
+	model    *Model
+	shape    Shape
+	ctx      *C.struct_llama_context // nil for an embedding model
+	embedder embedder                // for a chat model it is made when the first embedding is asked for
+	control  *C.struct_control
+	batch    C.struct_llama_batch
+	width    int // values of an embedding
+	rows     columns
 }
 
 // columns are the batch's C arrays, seen from Go.
@@ -43,7 +60,8 @@ type columns struct {
 
 var _ engine.Backend = (*Context)(nil)
 
-// NewContext reserves memory for all slots at once, so that it fails here and not under load.
+// NewContext reserves memory for all slots at once, so that it fails here and not under load. An
+// embedding model needs no slots.
 func (m *Model) NewContext(shape Shape) (*Context, error) {
 	if shape.Slots < 1 || shape.Slots > SlotsMax || shape.Tokens < 1 || shape.Batch < 1 || shape.Threads < 1 ||
 		shape.Slots*shape.Tokens > math.MaxInt32 {
@@ -51,12 +69,19 @@ func (m *Model) NewContext(shape Shape) (*Context, error) {
 	}
 	shape.Batch = min(shape.Batch, shape.Slots*shape.Tokens) // llama.cpp lowers it to that, and aborts on a larger one
 	c := &Context{model: m, shape: shape, width: int(C.llama_model_n_embd(m.model))}
+	c.control = (*C.struct_control)(C.calloc(1, C.sizeof_struct_control))
 	var err error
-	if c.ctx, err = m.open(shape, false); err != nil {
+	if m.embedding {
+		err = c.openEmbedder()
+	} else {
+		c.ctx, err = m.open(c.params(shape.Slots, shape.Slots*shape.Tokens, shape.Batch))
+	}
+	if err != nil {
+		C.free(unsafe.Pointer(c.control))
 		return nil, err
 	}
-	c.batch = C.llama_batch_init(C.int32_t(shape.Batch), 0, 1)
-	n := shape.Batch
+	n := max(shape.Batch, c.embedder.rows)
+	c.batch = C.llama_batch_init(C.int32_t(n), 0, 1)
 	c.rows = columns{
 		token:  unsafe.Slice((*int32)(unsafe.Pointer(c.batch.token)), n),
 		pos:    unsafe.Slice((*int32)(unsafe.Pointer(c.batch.pos)), n),
@@ -67,23 +92,23 @@ func (m *Model) NewContext(shape Shape) (*Context, error) {
 	return c, nil
 }
 
-func (m *Model) open(shape Shape, embeddings bool) (*C.struct_llama_context, error) {
+// params describes a context of llama.cpp with room for this many tokens in all sequences together.
+func (c *Context) params(sequences, tokens, batch int) C.struct_llama_context_params {
 	p := C.llama_context_default_params()
-	p.n_ctx = C.uint32_t(shape.Slots * shape.Tokens)
-	p.n_batch = C.uint32_t(shape.Batch)
-	p.n_ubatch = C.uint32_t(min(shape.Batch, 512))
-	p.n_seq_max = C.uint32_t(shape.Slots)
-	p.n_threads = C.int32_t(shape.Threads)
-	p.n_threads_batch = C.int32_t(shape.Threads)
+	p.n_ctx = C.uint32_t(tokens)
+	p.n_batch = C.uint32_t(batch)
+	p.n_ubatch = C.uint32_t(min(batch, microBatchMax))
+	p.n_seq_max = C.uint32_t(sequences)
 	// Every slot has its own cache, so that a sequence is computed the same whoever sits beside it. Where layers with a
 	// cache and layers with a state are mixed, llama.cpp would give each slot the room of all.
-	p.kv_unified = C.llama_model_is_hybrid(m.model)
+	p.kv_unified = C.llama_model_is_hybrid(c.model.model)
 	p.swa_full = true // else layers with a sliding window forget what Drop goes back to
 	p.no_perf = true
-	p.embeddings = C.bool(embeddings)
-	if embeddings {
-		p.pooling_type = C.LLAMA_POOLING_TYPE_NONE // pooled here, so that a text may take several calls
-	}
+	p.abort_callback, p.abort_callback_data = C.after_operation_address(), unsafe.Pointer(c.control)
+	return p
+}
+
+func (m *Model) open(p C.struct_llama_context_params) (*C.struct_llama_context, error) {
 	ctx := C.llama_init_from_model(m.model, p)
 	if ctx == nil {
 		return nil, fmt.Errorf("llama.context: %s; ask for fewer slots or a shorter context", reason())
@@ -96,24 +121,40 @@ func (c *Context) BatchMax() int { return c.shape.Batch }
 
 // Close frees the context. Nothing may be decoding.
 func (c *Context) Close() {
-	if c.ctx == nil {
+	if c.control == nil {
 		return
 	}
 	C.llama_batch_free(c.batch)
-	C.llama_free(c.ctx)
-	if c.embed != nil {
-		C.llama_free(c.embed)
-	}
-	c.ctx, c.embed = nil, nil
+	C.llama_free(c.ctx) // accepts a null pointer
+	C.llama_free(c.embedder.ctx)
+	C.free(unsafe.Pointer(c.control))
+	c.ctx, c.embedder.ctx, c.control = nil, nil, nil
 }
+
+// SetThreads implements engine.Backend.
+func (c *Context) SetThreads(n int) { c.shape.Threads = n }
+
+// Operations implements engine.Backend.
+func (c *Context) Operations() uint64 { return uint64(C.operations_of(c.control)) }
+
+// Abort implements engine.Backend.
+func (c *Context) Abort() { C.request_abort(c.control) }
 
 // Decode runs one batch. engine.ErrNoRoom means that nothing of it was kept.
 func (c *Context) Decode(batch []engine.Token) error {
+	if c.ctx == nil {
+		return errors.New("llama.decode: an embedding model writes no text")
+	}
 	if len(batch) == 0 || len(batch) > c.shape.Batch {
 		return fmt.Errorf("llama.decode: %d tokens, 1 to %d fit", len(batch), c.shape.Batch)
 	}
+	return c.decode(c.ctx, batch)
+}
+
+func (c *Context) decode(ctx *C.struct_llama_context, batch []engine.Token) error {
 	c.fill(batch)
-	return verdict(C.llama_decode(c.ctx, c.batch))
+	C.llama_set_n_threads(ctx, C.int32_t(c.shape.Threads), C.int32_t(c.shape.Threads))
+	return verdict(C.llama_decode(ctx, c.batch))
 }
 
 func (c *Context) fill(batch []engine.Token) {
@@ -156,61 +197,4 @@ func (c *Context) Drop(slot, from int) (kept int) {
 		return 0
 	}
 	return from
-}
-
-// Embed is the mean of the model's last hidden states over all tokens, at length 1.
-func (c *Context) Embed(tokens []int32) ([]float32, error) {
-	if len(tokens) == 0 || len(tokens) > c.shape.Tokens {
-		return nil, fmt.Errorf("llama.embed: %d tokens, 1 to %d fit", len(tokens), c.shape.Tokens)
-	}
-	if c.embed == nil {
-		shape := c.shape
-		shape.Slots, shape.Batch = 1, c.embedBatch()
-		ctx, err := c.model.open(shape, true)
-		if err != nil {
-			return nil, err
-		}
-		c.embed = ctx
-	}
-	defer C.llama_memory_clear(C.llama_get_memory(c.embed), false)
-	sum := make([]float64, c.width)
-	for done := 0; done < len(tokens); {
-		part := tokens[done:min(done+c.embedBatch(), len(tokens))]
-		batch := make([]engine.Token, len(part))
-		for i, id := range part {
-			batch[i] = engine.Token{ID: id, Pos: int32(done + i), Logits: true}
-		}
-		c.fill(batch)
-		if err := verdict(C.llama_decode(c.embed, c.batch)); err != nil {
-			return nil, err
-		}
-		for i := range part {
-			p := C.llama_get_embeddings_ith(c.embed, C.int32_t(i))
-			if p == nil {
-				return nil, errors.New("llama.embed: no embedding came back")
-			}
-			for k, x := range unsafe.Slice((*float32)(unsafe.Pointer(p)), c.width) {
-				sum[k] += float64(x)
-			}
-		}
-		done += len(part)
-	}
-	return unit(sum), nil
-}
-
-func (c *Context) embedBatch() int { return min(c.shape.Batch, c.shape.Tokens) }
-
-// unit scales a vector to length 1; the mean's divisor falls away in it.
-func unit(v []float64) []float32 {
-	var square float64
-	for _, x := range v {
-		square += x * x
-	}
-	out := make([]float32, len(v))
-	if square > 0 {
-		for i, x := range v {
-			out[i] = float32(x / math.Sqrt(square))
-		}
-	}
-	return out
 }

@@ -52,11 +52,11 @@ func TestDropOfEachFamily(t *testing.T) {
 			}
 			require.Less(t, worst, 0.05, "scores differ from those of a new context; %d positions were kept", kept)
 
-			first, err := c.Embed(prompt)
+			first, err := c.Embed([][]int32{prompt, other})
 			require.NoError(t, err)
-			_, err = c.Embed(other)
+			_, err = c.Embed([][]int32{other})
 			require.NoError(t, err)
-			again, err := c.Embed(prompt)
+			again, err := c.Embed([][]int32{prompt, other})
 			require.NoError(t, err)
 			require.Equal(t, first, again, "nothing of another text may be left")
 		})

@@ -172,9 +172,9 @@ func TestEmbeddings(t *testing.T) {
 	m := loaded(t)
 	c := opened(t, m, Shape{Slots: 2, Tokens: 512, Batch: 64, Threads: 1})
 	vector := func(text string) []float32 {
-		v, err := c.Embed(m.Tokenize(text))
+		v, err := c.Embed([][]int32{m.Tokenize(text)})
 		require.NoError(t, err)
-		return v
+		return v[0]
 	}
 	dot := func(a, b []float32) (sum float64) {
 		for i := range a {
@@ -187,8 +187,40 @@ func TestEmbeddings(t *testing.T) {
 	require.Equal(t, date, vector("Normalise the date: 3 March 2024"), "nothing of the last text may be left")
 	require.Greater(t, dot(date, vector("Normalise the date: 5 April 2023")), dot(date, vector("terrible, broken, waste of money")))
 	require.InDelta(t, 1, dot(vector(strings.Repeat("word ", 60)), vector(strings.Repeat("word ", 60))), 1e-5) // several batches
-	_, err := c.Embed(make([]int32, 513))
+	_, err := c.Embed([][]int32{make([]int32, 513)})
 	require.Error(t, err)
+}
+
+// A vector does not depend on the other texts of its batch, with each kind of pooling.
+func TestPooling(t *testing.T) {
+	m := loaded(t)
+	texts := [][]int32{m.Tokenize("one thing"), m.Tokenize("one " + strings.Repeat("word ", 60)), m.Tokenize(question)}
+	var firsts [][]float32
+	for m.pooling = 1; m.pooling <= 3; m.pooling++ { // mean, first token, last token
+		m.embedding = true
+		c := opened(t, m, Shape{Slots: 1, Tokens: 512, Batch: 32, Threads: 1})
+		together, err := c.Embed(texts)
+		require.NoError(t, err)
+		for i, text := range texts {
+			alone, err := c.Embed([][]int32{text})
+			require.NoError(t, err)
+			require.InDeltaSlice(t, alone[0], together[i], 0.01)
+		}
+		require.NotContains(t, firsts, together[0])
+		firsts = append(firsts, together[0])
+		require.Error(t, c.Decode([]engine.Token{{}}))
+	}
+}
+
+func TestOperationsAndAbort(t *testing.T) {
+	m := loaded(t)
+	c := opened(t, m, Shape{Slots: 1, Tokens: 256, Batch: 64, Threads: 1})
+	feed(t, c, 0, 0, m.Tokenize(question))
+	whole := c.Operations()
+	require.Greater(t, whole, uint64(10))
+	c.Abort()
+	require.Error(t, c.Decode([]engine.Token{{Pos: int32(len(m.Tokenize(question)))}}))
+	require.Equal(t, whole+1, c.Operations(), "the step ends after one operation")
 }
 
 // Every grammar that package grammar writes must be one that llama.cpp reads.

@@ -5,8 +5,11 @@ package llama
 import "C"
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"unsafe"
 
@@ -17,6 +20,7 @@ import (
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/chat"
 	_ "github.com/open-autoglm/autoglm/cmd/glm-worker/cpulevel" // before any C++ runs
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
+	"github.com/open-autoglm/autoglm/cmd/glm-worker/wordpiece"
 )
 
 // Model is a loaded model file. Its methods may be called from any goroutine until Close.
@@ -25,7 +29,15 @@ type Model struct {
 	vocab *C.struct_llama_vocab
 	size  int // tokens in the vocabulary
 	eog   int32
+
+	embedding bool                 // the model returns only vectors
+	encoder   bool                 // the model reads a whole text at once; implies embedding
+	pooling   C.int                // how the states of a text's tokens become one vector
+	wordpiece *wordpiece.Tokenizer // of a BERT vocabulary; otherwise nil
 }
+
+// ErrUnsupported is in the error of Load for a valid model that this worker cannot run.
+var ErrUnsupported = errors.New("the embedded engine cannot run this model")
 
 // Load maps a model file into memory. Check the file with gguf.Check first: llama.cpp aborts on some broken ones.
 func Load(path string) (*Model, error) {
@@ -46,17 +58,69 @@ func Load(path string) (*Model, error) {
 		return nil, fmt.Errorf("llama.load %s: the file has no vocabulary: convert the model again, with its tokenizer", path)
 	}
 	m.size = int(C.llama_vocab_n_tokens(m.vocab))
+	if err := m.readPooling(); err != nil {
+		m.Close()
+		return nil, fmt.Errorf("llama.load %s: %w", path, err)
+	}
+	if C.llama_vocab_type(m.vocab) == C.LLAMA_VOCAB_TYPE_WPM {
+		m.wordpiece = m.newWordPiece()
+	}
 	for id := range int32(m.size) {
 		if C.llama_vocab_is_eog(m.vocab, C.int32_t(id)) {
 			m.eog = id
 			break
 		}
 	}
-	if m.eog < 0 {
+	if m.eog < 0 && !m.embedding {
 		m.Close()
 		return nil, fmt.Errorf("llama.load %s: the vocabulary has no end token, so no answer would end: convert the model again", path)
 	}
 	return m, nil
+}
+
+// readPooling finds out whether the model is one for embeddings. A decoder is one if its file names
+// a pooling type. Without a pooling type, the vector of a text is the mean of its states.
+func (m *Model) readPooling() error {
+	architecture := m.Meta("general.architecture")
+	pooling, _ := strconv.Atoi(m.Meta(architecture + ".pooling_type"))
+	m.encoder = slices.Contains(encoders, architecture)
+	m.embedding = m.encoder || pooling > C.LLAMA_POOLING_TYPE_NONE
+	m.pooling = C.int(max(pooling, C.LLAMA_POOLING_TYPE_MEAN))
+	if pooling > C.LLAMA_POOLING_TYPE_LAST {
+		return fmt.Errorf("%w: its pooling type is %d, as in a reranker; use a chat model or an embedding model", ErrUnsupported, pooling)
+	}
+	return nil
+}
+
+func (m *Model) newWordPiece() *wordpiece.Tokenizer {
+	tokens := make([]string, m.size)
+	for id := range tokens {
+		tokens[id] = C.GoString(C.llama_vocab_get_text(m.vocab, C.int32_t(id)))
+	}
+	// llama.cpp has no function that returns the unknown token, but it uses that token for a
+	// character that no vocabulary has.
+	var unknown int32
+	if ids := m.tokenize("\U0002A6D6", false); len(ids) > 0 {
+		unknown = ids[0]
+	}
+	return wordpiece.New(tokens, unknown)
+}
+
+// Embedding reports whether the model returns only vectors and writes no text.
+func (m *Model) Embedding() bool { return m.embedding }
+
+// Encoder reports whether the model reads a whole text at once. It cannot read more tokens than ContextTrained.
+func (m *Model) Encoder() bool { return m.encoder }
+
+// Affixes returns the special tokens that the model expects before and after a text.
+func (m *Model) Affixes() (prefix, suffix []int32) {
+	plain, whole := m.tokenize("a", false), m.tokenize("a", true)
+	for i := 0; i+len(plain) <= len(whole); i++ {
+		if slices.Equal(whole[i:i+len(plain)], plain) {
+			return whole[:i], whole[i+len(plain):]
+		}
+	}
+	return nil, nil
 }
 
 // Close frees the model, after its contexts and matchers.
@@ -165,13 +229,26 @@ func (m *Model) Special(text string) (int32, bool) {
 
 // Tokenize splits text into tokens. No control token comes out of it, whatever the text spells.
 func (m *Model) Tokenize(text string) []int32 {
+	if m.wordpiece != nil {
+		return m.wordpiece.Tokenize(text)
+	}
+	return m.tokenize(text, false)
+}
+
+// tokenize calls the tokenizer of llama.cpp, which adds the model's special tokens around the text if asked to.
+func (m *Model) tokenize(text string, affixes bool) []int32 {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	if text == "" || len(text) > math.MaxInt32/2 {
 		return nil
 	}
 	c := C.CString(text)
 	defer C.free(unsafe.Pointer(c))
-	out := make([]int32, len(text)+2) // a token takes at least one byte; some vocabularies put a space before
-	n := C.llama_tokenize(m.vocab, c, C.int32_t(len(text)), (*C.int32_t)(unsafe.Pointer(&out[0])), C.int32_t(len(out)), false, false)
-	return out[:max(0, int(n))]
+	for size := len(text) + 4; ; { // enough, unless the tokenizer expands characters
+		out := make([]int32, size)
+		n := C.llama_tokenize(m.vocab, c, C.int32_t(len(text)), (*C.int32_t)(unsafe.Pointer(&out[0])), C.int32_t(size), C.bool(affixes), false)
+		if n >= 0 || n == math.MinInt32 {
+			return out[:max(0, int(n))]
+		}
+		size = int(-n)
+	}
 }

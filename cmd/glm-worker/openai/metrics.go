@@ -34,6 +34,7 @@ func newReading(kind prometheus.ValueType, name, help string, of func(engine.Sta
 
 var readings = []reading{
 	newReading(prometheus.GaugeValue, "slots", "Answers that can be made at once.", func(s engine.Stats) float64 { return float64(s.Slots) }),
+	newReading(prometheus.GaugeValue, "threads", "Threads of the last batch.", func(s engine.Stats) float64 { return float64(s.Threads) }),
 	newReading(prometheus.GaugeValue, "requests_running", "Answers being made.", func(s engine.Stats) float64 { return float64(s.Running) }),
 	newReading(prometheus.GaugeValue, "requests_waiting", "Requests waiting for a slot.", func(s engine.Stats) float64 { return float64(s.Waiting) }),
 	newReading(prometheus.CounterValue, "decode_steps_total", "Batches computed.", func(s engine.Stats) float64 { return float64(s.Rounds) }),

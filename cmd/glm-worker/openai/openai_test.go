@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,7 +31,7 @@ func serve(t *testing.T, m *enginetest.Model, c engine.Config, limits Limits) (*
 	template, err := chat.New(chat.Source{Architecture: "glm4"}, m)
 	require.NoError(t, err)
 	s := NewServer(limits)
-	s.Ready(&Model{Name: "fake", Engine: e, Chat: template, Loaded: time.Unix(1, 0),
+	s.Ready(&Model{Name: "fake", Engine: e, Chat: template, Documents: Documents{Tokenize: template.Document}, Loaded: time.Unix(1, 0),
 		NewGrammar: func(gbnf string) (engine.Matcher, error) { return &enginetest.Literal{Text: "{}"}, nil }})
 	h := httptest.NewServer(s)
 	t.Cleanup(h.Close)
@@ -186,6 +187,55 @@ func TestOtherRoutes(t *testing.T) {
 	}
 }
 
+func TestEmbeddingModel(t *testing.T) {
+	var got [][]int32
+	m := &enginetest.Model{BeforeEmbed: func(texts [][]int32) error {
+		got = append(got, texts...)
+		return nil
+	}}
+	h, s := serve(t, m, small, Limits{})
+	s.Ready(&Model{Name: "fake", Engine: s.model.Load().Engine, Documents: Documents{m.Tokenize, []int32{1}, []int32{2}}})
+
+	status, out, _ := post(t, h, "/v1/embeddings", `{"input":["a","abcd"],"truncate_prompt_tokens":4}`)
+	require.Equal(t, 200, status, "%v", out)
+	require.Equal(t, [][]int32{{1, 'a', 2}, {1, 'a', 'b', 2}}, got)
+	long := `{"input":["a","` + strings.Repeat("x", 127) + `"]`
+	status, out, _ = post(t, h, "/v1/embeddings", long+`}`)
+	require.Equal(t, 400, status)
+	require.Contains(t, dig(out, "error", "message"), "input 1 has 129 tokens")
+	require.Len(t, got, 2, "nothing of a refused request is computed")
+	_, out, _ = post(t, h, "/v1/embeddings", long+`,"truncate_prompt_tokens":-1}`)
+	require.EqualValues(t, 3+128, dig(out, "usage", "prompt_tokens"))
+
+	_, out, _ = post(t, h, "/tokenize", `{"prompt":"a"}`)
+	require.EqualValues(t, 3, out["count"])
+	for _, path := range []string{"/v1/chat/completions", "/v1/completions", "/tokenize"} {
+		status, out, _ = post(t, h, path, `{"messages":[{"role":"user","content":"x"}]}`)
+		require.Equal(t, 400, status)
+		require.Contains(t, dig(out, "error", "message"), "is an embedding model")
+	}
+}
+
+func TestHealthOfAStalledEngine(t *testing.T) {
+	var hours atomic.Int64
+	entered, aborted := make(chan struct{}), make(chan struct{})
+	c := small
+	c.Clock = func() time.Time { return time.Unix(3600*hours.Add(1), 0) }
+	_, s := serve(t, &enginetest.Model{OnAbort: func() { close(aborted) }, Before: func([]engine.Token) error {
+		close(entered)
+		<-aborted
+		return io.EOF
+	}}, c, Limits{})
+	_, err := s.model.Load().Engine.Submit(t.Context(), engine.Request{Prompt: []int32{1}, TokensMax: 1})
+	require.NoError(t, err)
+	<-entered
+	for _, want := range []int{200, 503} {
+		w := httptest.NewRecorder()
+		s.ServeHTTP(w, httptest.NewRequest("GET", "/health", nil))
+		require.Equal(t, want, w.Code, "%s", w.Body)
+	}
+}
+
 func TestFaults(t *testing.T) {
 	h, _ := serve(t, &enginetest.Model{}, small, Limits{BodyBytes: 4096})
 	user := `"messages":[{"role":"user","content":"x"}]`
@@ -229,7 +279,8 @@ func TestFaults(t *testing.T) {
 		{"/v1/embeddings", `{"input":[]}`, 400, "invalid_value", "input", "1 to 256"},
 		{"/v1/embeddings", `{"input":""}`, 400, "invalid_value", "input", "empty"},
 		{"/v1/embeddings", `{"input":"x","dimensions":3}`, 400, "unsupported_parameter", "dimensions", "width"},
-		{"/v1/embeddings", `{"input":"` + strings.Repeat("x", 129) + `"}`, 400, "context_length_exceeded", "messages", "129"},
+		{"/v1/embeddings", `{"input":"` + strings.Repeat("x", 129) + `"}`, 400, "context_length_exceeded", "input", "input 0 has 129"},
+		{"/v1/embeddings", `{"input":"x","truncate_prompt_tokens":0}`, 400, "invalid_value", "truncate_prompt_tokens", "at least 1"},
 		{"/nowhere", `{}`, 404, "unknown_url", nil, "POST /nowhere"},
 	} {
 		status, out, _ := post(t, h, c.path, c.body)

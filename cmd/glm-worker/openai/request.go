@@ -88,6 +88,7 @@ type embeddingRequest struct {
 	Input          texts           `json:"input"`
 	EncodingFormat string          `json:"encoding_format"`
 	Dimensions     *int            `json:"dimensions"`
+	Truncate       *int            `json:"truncate_prompt_tokens"` // as in vLLM; -1 is the model's context
 	User           json.RawMessage `json:"user"`
 }
 
@@ -297,6 +298,8 @@ func (r *embeddingRequest) check() error {
 	switch {
 	case len(r.Input) == 0 || len(r.Input) > embedInputsMax:
 		return invalid("input", "%d inputs: 1 to %d at a time", len(r.Input), embedInputsMax)
+	case r.Truncate != nil && *r.Truncate < 1 && *r.Truncate != -1:
+		return invalid("truncate_prompt_tokens", "truncate_prompt_tokens is %d: at least 1, or -1 for the model's context", *r.Truncate)
 	case r.Dimensions != nil:
 		return unsupported("dimensions", "leave it out: vectors have the model's own width")
 	case r.EncodingFormat != "" && r.EncodingFormat != "float" && r.EncodingFormat != "base64":

@@ -19,7 +19,8 @@ import (
 type Model struct {
 	Name       string
 	Engine     *engine.Engine
-	Chat       chat.Template
+	Chat       chat.Template // nil for an embedding model
+	Documents  Documents
 	NewGrammar func(gbnf string) (engine.Matcher, error)
 	Loaded     time.Time
 
@@ -62,8 +63,8 @@ func NewServer(limits Limits) *Server {
 	mux.HandleFunc("GET /health", s.health)
 	mux.Handle("GET /metrics", s.metrics.handler())
 	mux.Handle("GET /v1/models", s.route("models", s.models))
-	mux.Handle("POST /v1/chat/completions", s.route("chat", s.chat))
-	mux.Handle("POST /v1/completions", s.route("completions", s.completions))
+	mux.Handle("POST /v1/chat/completions", s.route("chat", generating("chat completions", s.chat)))
+	mux.Handle("POST /v1/completions", s.route("completions", generating("completions", s.completions)))
 	mux.Handle("POST /v1/embeddings", s.route("embeddings", s.embeddings))
 	mux.Handle("POST /tokenize", s.route("tokenize", s.tokenize))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -89,6 +90,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // action answers one request. It may have begun to write when it returns an error only if it reports it itself.
 type action func(m *Model, w http.ResponseWriter, r *http.Request) error
+
+// generating refuses an API that writes text if the model is one for embeddings. The node recognizes
+// the words "does not support the … API", and then tries another engine.
+func generating(api string, act action) action {
+	return func(m *Model, w http.ResponseWriter, r *http.Request) error {
+		if m.Chat == nil {
+			return refused(http.StatusBadRequest, "invalid_request_error", "unsupported_endpoint", "model",
+				"%q is an embedding model and does not support the %s API: use /v1/embeddings, or name a chat model", m.Name, api)
+		}
+		return act(m, w, r)
+	}
+}
 
 // route wraps what all routes share: model there, body bounded in size and time, faults in one form, everything counted.
 func (s *Server) route(name string, act action) http.Handler {
@@ -150,6 +163,9 @@ func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusServiceUnavailable, map[string]any{"status": "draining"})
 	case m == nil:
 		writeJSON(w, http.StatusServiceUnavailable, map[string]any{"status": "loading"})
+	case m.Engine.Stalled():
+		writeJSON(w, http.StatusServiceUnavailable, map[string]any{"status": "stalled",
+			"error": map[string]any{"message": "the engine has requests but has stopped computing: restart the worker"}})
 	default:
 		st := m.Engine.Stats()
 		writeJSON(w, http.StatusOK, map[string]any{"status": "ok", "model": m.Name, "max_model_len": m.Engine.Context(),
@@ -173,8 +189,15 @@ func (s *Server) tokenize(m *Model, w http.ResponseWriter, r *http.Request) erro
 	if err := m.serves(q.Model); err != nil {
 		return err
 	}
-	tokens := m.Chat.Text(q.Prompt)
-	if q.Messages != nil {
+	var tokens []int32
+	switch {
+	case m.Chat == nil && q.Messages != nil:
+		return unsupported("messages", "this is an embedding model; send a prompt")
+	case m.Chat == nil:
+		tokens = m.Documents.tokens(q.Prompt, 0)
+	case q.Messages == nil:
+		tokens = m.Chat.Text(q.Prompt)
+	default:
 		messages, err := turns(q.Messages)
 		if err != nil {
 			return err

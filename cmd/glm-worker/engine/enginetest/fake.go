@@ -36,6 +36,10 @@ type Model struct {
 	Before    func(batch []engine.Token) error // called before each Decode
 	Recurrent bool                             // Drop forgets the whole slot
 
+	BeforeEmbed func(texts [][]int32) error // called before each Embed
+	OnThreads   func(n int)                 // called by SetThreads
+	OnAbort     func()                      // called by Abort
+
 	mu     sync.Mutex
 	cache  map[int32][]int32
 	logits [][]float32
@@ -152,11 +156,36 @@ func (m *Model) Drop(slot, from int) (kept int) {
 	return from
 }
 
-// Embed returns the length and the first token, at length 1.
-func (m *Model) Embed(tokens []int32) ([]float32, error) {
-	a, b := float64(len(tokens)), float64(tokens[0])
-	n := math.Hypot(a, b)
-	return []float32{float32(a / n), float32(b / n)}, nil
+// Embed returns the length and the first token of each text, at length 1.
+func (m *Model) Embed(texts [][]int32) (vectors [][]float32, err error) {
+	if m.BeforeEmbed != nil {
+		if err := m.BeforeEmbed(texts); err != nil {
+			return nil, err
+		}
+	}
+	for _, tokens := range texts {
+		a, b := float64(len(tokens)), float64(tokens[0])
+		n := math.Hypot(a, b)
+		vectors = append(vectors, []float32{float32(a / n), float32(b / n)})
+	}
+	return vectors, nil
+}
+
+// SetThreads implements engine.Backend.
+func (m *Model) SetThreads(n int) {
+	if m.OnThreads != nil {
+		m.OnThreads(n)
+	}
+}
+
+// Operations implements engine.Backend.
+func (m *Model) Operations() uint64 { return uint64(m.Rounds()) }
+
+// Abort implements engine.Backend.
+func (m *Model) Abort() {
+	if m.OnAbort != nil {
+		m.OnAbort()
+	}
 }
 
 // Rounds counts the batches computed.
