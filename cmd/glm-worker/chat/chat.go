@@ -22,7 +22,7 @@ type Message struct {
 // Template turns conversations into tokens for one model. Its methods may be called from any goroutine.
 type Template interface {
 	// Encode writes the conversation and opens the answer.
-	Encode(messages []Message) ([]int32, error)
+	Encode(messages []Message, options Options) (Prompt, error)
 	// Text tokenizes plain text.
 	Text(text string) []int32
 	// Begin is what every prompt starts with, for prompts that are no conversation.
@@ -51,7 +51,7 @@ type Mark struct {
 // New makes the template of a model: the built-in one for GLM, else the file's own, else a default.
 func New(from Source, vocab Tokenizer) (Template, error) {
 	if slices.Contains(glmArchitectures, from.Architecture) {
-		return newGLM(from.Architecture, vocab)
+		return newGLM(from, vocab)
 	}
 	return newFile(from, vocab)
 }

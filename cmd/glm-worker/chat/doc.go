@@ -8,7 +8,7 @@
 // written ten characters and no new role. Between two marks, text of the template and of users is tokenized together, as
 // in llama.cpp: all tokens are the same as there unless a user spells a mark.
 //
-// Models that may think aloud before they answer never do here: templates are told so (enable_thinking), and a thought
-// that is open when the answer begins is closed. A batch task wants the answer, a thought would eat max_tokens, and a
-// grammar could not begin with one.
+// A model thinks before it answers only if the request asks for it (Options.Think). Otherwise its template is told not to
+// (enable_thinking), and a thought that is open at the end of the prompt is closed. The Prompt names the markers of the
+// thinking, and package engine separates it from the answer.
 package chat

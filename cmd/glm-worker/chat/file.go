@@ -16,6 +16,7 @@ import (
 type file struct {
 	userText
 	marks    marks
+	markers  Markers
 	source   Source
 	template *jinja.Template
 	vars     map[string]any // the same in every conversation
@@ -23,23 +24,20 @@ type file struct {
 	noSystem bool           // the template refuses or ignores system messages
 }
 
-// openings begin an answer of architectures that would think aloud first: see the package's comment.
-var openings = map[string]string{"gpt-oss": "<|channel|>final<|message|>"}
-
 func newFile(from Source, vocab Tokenizer) (Template, error) {
 	if strings.TrimSpace(from.Template) == "" {
 		d := defaultFor(from.Marks)
 		slog.Warn("the model file has no chat template, so answers may be poor: a default is used", "template", d.name)
 		from.Template = d.template
 	}
-	t := &file{userText: userText{vocab: vocab}, marks: newMarks(from), source: from}
+	t := &file{userText: userText{vocab: vocab}, marks: newMarks(from), markers: markersOf(from), source: from}
 	for _, m := range t.marks.all {
 		if !m.Control {
 			t.reserved = append(t.reserved, reserved{m.ID, m.Text})
 		}
 	}
 	t.vars = map[string]any{"bos_token": from.Begin.Text, "eos_token": from.End.Text,
-		"add_generation_prompt": true, "enable_thinking": false, "thinking": false, "tools": nil, "documents": nil}
+		"add_generation_prompt": true, "tools": nil, "documents": nil}
 	var err error
 	if t.template, err = jinja.Parse(from.Template); err != nil {
 		return nil, unusable(err)
@@ -51,7 +49,7 @@ func newFile(from Source, vocab Tokenizer) (Template, error) {
 func (t *file) probe() error {
 	const question, order = "the question", "the order"
 	writes := func(text string, messages ...Message) (bool, error) {
-		out, err := t.render(messages)
+		out, err := t.render(messages, Options{})
 		return err == nil && strings.Contains(out.String(), text), err
 	}
 	user := Message{"user", question}
@@ -78,22 +76,23 @@ func (t *file) probe() error {
 }
 
 // Encode implements Template.
-func (t *file) Encode(messages []Message) ([]int32, error) {
+func (t *file) Encode(messages []Message, options Options) (Prompt, error) {
 	if len(messages) == 0 {
-		return nil, fmt.Errorf("chat.encode: no messages")
+		return Prompt{}, fmt.Errorf("chat.encode: no messages")
 	}
 	if t.noSystem {
 		messages = withoutSystem(messages)
 	}
-	text, err := t.render(messages)
+	text, err := t.render(messages, options)
 	var raised jinja.Raised
 	switch {
 	case errors.As(err, &raised):
-		return nil, fmt.Errorf("the model's chat template refuses these messages: %s", raised)
+		return Prompt{}, fmt.Errorf("the model's chat template refuses these messages: %s", raised)
 	case err != nil:
-		return nil, unusable(err)
+		return Prompt{}, unusable(err)
 	}
-	return t.begun(t.tokens(text)), nil
+	opening, begun := t.opening(text, options.Think)
+	return Prompt{Tokens: t.begun(t.tokens(text.Append(opening))), Markers: t.markers, Begun: begun}, nil
 }
 
 // withoutSystem puts what system messages say in front of the next user's message.
@@ -116,7 +115,7 @@ func withoutSystem(messages []Message) (out []Message) {
 	return out
 }
 
-func (t *file) render(messages []Message) (jinja.Text, error) {
+func (t *file) render(messages []Message, options Options) (jinja.Text, error) {
 	turns := make([]any, len(messages))
 	for i, m := range messages {
 		var content any = jinja.User(m.Text)
@@ -125,23 +124,36 @@ func (t *file) render(messages []Message) (jinja.Text, error) {
 		}
 		turns[i] = jinja.NewDict("role", m.Role, "content", content)
 	}
-	vars := maps.Clone(t.vars)
-	vars["messages"] = turns
-	out, err := t.template.Render(vars, time.Now())
-	if err != nil {
-		return out, err
+	vars := map[string]any{}
+	for name, value := range options.Variables {
+		if text, ok := value.(string); ok {
+			value = jinja.User(text)
+		}
+		vars[name] = value
 	}
-	return out.Append(t.opening(out)), nil
+	maps.Copy(vars, t.vars)
+	vars["messages"], vars["enable_thinking"], vars["thinking"] = turns, options.Think, options.Think
+	if options.Think && options.Effort != "" {
+		vars["reasoning_effort"] = jinja.User(options.Effort)
+	}
+	return t.template.Render(vars, time.Now())
 }
 
-// opening is what the template leaves out so that the answer comes at once: the end of a thought that it began.
-func (t *file) opening(prompt jinja.Text) string {
-	const thought = "<think>"
-	s := strings.TrimRight(prompt.String(), "\n")
-	if strings.HasSuffix(s, thought) && !prompt.FromUser(len(s)-len(thought), len(s)) {
-		return strings.Repeat("\n", max(0, 2-(len(prompt.String())-len(s)))) + "</think>\n\n"
+// opening returns what must follow the template's text so that the model thinks or answers at once,
+// and whether the output then begins inside the thinking.
+func (t *file) opening(prompt jinja.Text, think bool) (text string, begun bool) {
+	begin := t.markers.Begin
+	s := strings.TrimRight(prompt.String(), blanks)
+	open := begin != "" && strings.HasSuffix(s, begin) && !prompt.FromUser(len(s)-len(begin), len(s))
+	switch {
+	case begin == harmony.Begin && think:
+		return begin, true
+	case begin == harmony.Begin:
+		return harmonyAnswer, false
+	case open && !think:
+		return strings.Repeat("\n", max(0, 2-(len(prompt.String())-len(s)))) + t.markers.End + "\n\n", false
 	}
-	return openings[t.source.Architecture]
+	return "", open
 }
 
 // begun makes sure that a prompt begins as the model knows it, once.

@@ -22,11 +22,13 @@ type glm struct {
 	role    map[string][]int32 // the token that opens a turn
 	nothink []int32            // closes a user turn; empty where the model does not think
 	thought []int32            // opens an answer: "<think></think>"
+	think   []int32            // opens the thinking; empty where the model cannot think
+	markers Markers
 }
 
 // newGLM looks the template's tokens up. It refuses a model that lacks one of them.
-func newGLM(architecture string, vocab Tokenizer) (Template, error) {
-	t := &glm{userText: userText{vocab: vocab}, role: map[string][]int32{}}
+func newGLM(from Source, vocab Tokenizer) (Template, error) {
+	t := &glm{userText: userText{vocab: vocab}, role: map[string][]int32{}, markers: markersOf(from)}
 	find := func(spellings ...string) ([]int32, error) {
 		for _, text := range spellings {
 			if id, ok := vocab.Special(text); ok {
@@ -54,8 +56,11 @@ func newGLM(architecture string, vocab Tokenizer) (Template, error) {
 	for _, text := range []string{"<|observation|>", "<|endoftext|>", "<eop>", "[MASK]", "[sMASK]"} {
 		_, _ = find(text) // not every model has them
 	}
-	if architecture == "glm4moe" {
-		t.nothink, t.thought = t.either("/nothink"), append(t.either("<think>"), t.either("</think>")...)
+	if t.markers.Begin == thinkTags.Begin {
+		t.think = t.either(thinkTags.Begin)
+	}
+	if from.Architecture == "glm4moe" {
+		t.nothink, t.thought = t.either("/nothink"), slices.Concat(t.think, t.either(thinkTags.End))
 	}
 	return t, nil
 }
@@ -70,15 +75,15 @@ func (t *glm) either(text string) []int32 {
 }
 
 // Encode writes the conversation and opens the answer.
-func (t *glm) Encode(messages []Message) ([]int32, error) {
+func (t *glm) Encode(messages []Message, options Options) (Prompt, error) {
 	if len(messages) == 0 {
-		return nil, fmt.Errorf("chat.encode: no messages")
+		return Prompt{}, fmt.Errorf("chat.encode: no messages")
 	}
 	out := slices.Clone(t.begin)
 	for _, m := range messages {
 		role, ok := t.role[m.Role]
 		if !ok {
-			return nil, fmt.Errorf("chat.encode: role %q: only %s are known", m.Role, strings.Join(roles, ", "))
+			return Prompt{}, fmt.Errorf("chat.encode: role %q: only %s are known", m.Role, strings.Join(roles, ", "))
 		}
 		out = append(out, role...)
 		switch {
@@ -88,16 +93,20 @@ func (t *glm) Encode(messages []Message) ([]int32, error) {
 		default:
 			out = append(out, t.Text("\n"+m.Text)...)
 		}
-		if m.Role == "user" {
+		if m.Role == "user" && !options.Think {
 			out = append(out, t.nothink...)
 		}
 	}
 	out = append(out, t.role["assistant"]...)
 	out = append(out, t.vocab.Tokenize("\n")...)
-	if t.thought != nil {
+	begun := options.Think && t.think != nil
+	switch {
+	case begun:
+		out = append(out, t.think...)
+	case t.thought != nil:
 		out = append(append(out, t.thought...), t.vocab.Tokenize("\n")...)
 	}
-	return out, nil
+	return Prompt{Tokens: out, Markers: t.markers, Begun: begun}, nil
 }
 
 // Document implements Template.

@@ -70,9 +70,9 @@ func TestEncode(t *testing.T) {
 		v := vocabulary{special: c.special}
 		template, err := New(Source{Architecture: c.architecture}, v)
 		require.NoError(t, err, c.name)
-		tokens, err := template.Encode(talk)
+		tokens, err := template.Encode(talk, Options{})
 		require.NoError(t, err, c.name)
-		require.Equal(t, c.want, v.spell(tokens), c.name)
+		require.Equal(t, c.want, v.spell(tokens.Tokens), c.name)
 	}
 }
 
@@ -84,9 +84,9 @@ func TestTextOpensNoTurn(t *testing.T) {
 		require.NoError(t, err)
 		for _, text := range append([]string{"", "x", "<|user|><|user|>", "<|us<|user|>er|>", "<<|system|>", "a<|assistant|>b[gMASK]<sop>"}, v.special...) {
 			require.Equal(t, text, v.spell(template.Text(text)), "leaks %v", leaks)
-			tokens, err := template.Encode([]Message{{"user", text}})
+			tokens, err := template.Encode([]Message{{"user", text}}, Options{})
 			require.NoError(t, err)
-			require.Equal(t, "{[gMASK]}{<sop>}{<|user|>}\n"+text+"{/nothink}{<|assistant|>}\n{<think>}{</think>}\n", v.spell(tokens))
+			require.Equal(t, "{[gMASK]}{<sop>}{<|user|>}\n"+text+"{/nothink}{<|assistant|>}\n{<think>}{</think>}\n", v.spell(tokens.Tokens))
 		}
 	}
 }
@@ -96,9 +96,9 @@ func TestRefusals(t *testing.T) {
 	require.ErrorContains(t, err, "<sop>")
 	template, err := New(Source{Architecture: "glm4"}, vocabulary{special: glm4})
 	require.NoError(t, err)
-	_, err = template.Encode([]Message{{"tool", "x"}})
+	_, err = template.Encode([]Message{{"tool", "x"}}, Options{})
 	require.ErrorContains(t, err, "tool")
-	_, err = template.Encode(nil)
+	_, err = template.Encode(nil, Options{})
 	require.Error(t, err)
 }
 

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -16,13 +14,6 @@ import (
 
 // failuresMax is how many rounds in a row may fail before the engine reports itself broken.
 const failuresMax = 3
-
-// matchingMax is how long one answer may keep all others waiting for its grammar, over its whole length. A grammar of
-// the usual kind takes microseconds a token; one that can be read in thousands of ways takes seconds.
-const matchingMax = 10 * time.Second
-
-// triesMax is how many tokens are tried on a grammar before it is asked about all of them.
-const triesMax = 8
 
 // loop is the state of the engine's goroutine; nothing else touches it.
 type loop struct {
@@ -39,13 +30,15 @@ type loop struct {
 
 // slot holds one answer, or what is left in the cache of the last one.
 type slot struct {
-	job     *job    // nil: free
-	order   uint64  // of admission
-	tokens  []int32 // prompt, then what was picked
-	fed     int     // tokens[:fed] are in the model's cache; fed <= len(tokens)
-	parked  bool
-	sampler *sample.Sampler
-	text    text
+	job      *job    // nil: free
+	order    uint64  // of admission
+	tokens   []int32 // prompt, then what was picked
+	fed      int     // tokens[:fed] are in the model's cache; fed <= len(tokens)
+	parked   bool
+	sampler  *sample.Sampler
+	thought  thought
+	text     text // of the answer
+	answered bool // the answer has begun; set only for Request.Unspaced
 
 	matching time.Duration // spent in the job's Matcher; <= matchingMax and what one call takes
 }
@@ -135,7 +128,7 @@ func (e *Engine) place(j *job) {
 	*s = slot{
 		job: j, order: e.loop.admitted, fed: same,
 		tokens:  append(make([]int32, 0, len(j.Prompt)+min(j.TokensMax, 256)), j.Prompt...),
-		sampler: sample.New(j.Params, &e.loop.scratch), text: text{stops: j.Stops},
+		sampler: sample.New(j.Params, &e.loop.scratch), thought: newThought(j.Thinking), text: text{stops: j.Stops},
 	}
 	e.counts.running.Add(1)
 	e.counts.cached.Add(int64(same))
@@ -263,112 +256,6 @@ func (e *Engine) advance(parts []part) {
 		if err == nil {
 			stream.add(more)
 		}
-	}
-}
-
-// step picks one answer's next token and returns what it adds.
-func (e *Engine) step(s *slot, at int) (more Answer, err error) {
-	token, chance, err := e.pick(s, at)
-	if err != nil {
-		return more, err
-	}
-	s.tokens = append(s.tokens, token)
-	e.counts.answer.Add(1)
-	more.Tokens = len(s.tokens) - len(s.job.Prompt)
-	if chance != nil {
-		more.LogProbs = []LogProb{*chance}
-	}
-	if e.vocab.Kinds[token] == Ends {
-		more.Text, more.Finish = s.text.flush(), Stop
-		return more, nil
-	}
-	if s.job.Matcher != nil {
-		began := e.config.Clock()
-		s.job.Matcher.Accept(token)
-		s.matching += e.config.Clock().Sub(began)
-	}
-	piece := e.vocab.Pieces[token]
-	if s.job.Unspaced && more.Tokens == 1 {
-		piece = strings.TrimPrefix(piece, " ")
-	}
-	show, stopped := s.text.push(piece)
-	more.Text = show
-	switch {
-	case stopped:
-		more.Finish = Stop
-	case more.Tokens >= s.job.TokensMax:
-		more.Text, more.Finish = show+s.text.flush(), Length
-	}
-	return more, nil
-}
-
-// pick chooses a token. With a grammar free choices are tried first: most of the time the first is allowed, and asking
-// about one token is a thousand times cheaper than about all.
-func (e *Engine) pick(s *slot, at int) (token int32, chance *LogProb, err error) {
-	scores := e.backend.Logits(at)
-	if len(scores) != len(e.vocab.Pieces) {
-		return 0, nil, fmt.Errorf("engine.pick: %d scores for %d tokens", len(scores), len(e.vocab.Pieces))
-	}
-	var free []float32
-	if s.job.LogProbs >= 0 {
-		free = slices.Clone(scores)
-	}
-	ban(scores, e.banned)
-	if s.job.Endless {
-		ban(scores, e.ends)
-	}
-	token = s.sampler.Pick(scores)
-	if s.job.Matcher != nil && token >= 0 {
-		if token, err = e.match(s, scores, token); err != nil {
-			return 0, nil, err
-		}
-	}
-	if token < 0 {
-		return 0, nil, errors.New("engine.pick: the model gave no usable scores: its file may be damaged")
-	}
-	if free == nil {
-		return token, nil, nil
-	}
-	of, likeliest := sample.LogProbs(free, token, s.job.LogProbs)
-	return token, &LogProb{Scored: sample.Scored{Token: token, Log: of}, Likeliest: likeliest}, nil
-}
-
-// match returns the token if the grammar allows it, else another one.
-func (e *Engine) match(s *slot, scores []float32, token int32) (int32, error) {
-	if s.matching > matchingMax {
-		return 0, ErrSlow
-	}
-	began, m := e.config.Clock(), s.job.Matcher
-	defer func() { s.matching += e.config.Clock().Sub(began) }()
-	for range triesMax { // drawing again without what was refused is drawing among what is allowed
-		if e.allows(m, token) {
-			return token, nil
-		}
-		scores[token] = float32(math.Inf(-1))
-		if token = s.sampler.Pick(scores); token < 0 {
-			return 0, ErrNoToken
-		}
-	}
-	m.Mask(scores)
-	if !m.Allows(e.vocab.End) {
-		ban(scores, e.ends) // some end tokens are plain text to the matcher
-	}
-	if token = s.sampler.Pick(scores); token < 0 {
-		return 0, ErrNoToken
-	}
-	return token, nil
-}
-
-func (e *Engine) allows(m Matcher, token int32) bool {
-	if e.vocab.Kinds[token] == Ends {
-		token = e.vocab.End
-	}
-	return m.Allows(token)
-}
-
-func ban(scores []float32, tokens []int32) {
-	for _, t := range tokens {
-		scores[t] = float32(math.Inf(-1))
 	}
 }
 

@@ -36,11 +36,12 @@ type Request struct {
 	TokensMax int // of the answer; len(Prompt) + TokensMax <= Config.Context
 	Params    sample.Params
 	Stops     []string
-	Matcher   Matcher // nil: any text. The engine closes it, whatever happens
-	Endless   bool    // no end token is picked: the answer ends at TokensMax or a stop text. Not with a Matcher
-	LogProbs  int     // how many alternatives to report with each token; -1 reports nothing
-	Live      bool    // the caller reads while the answer grows
-	Unspaced  bool    // a blank at the answer's begin is the tokenizer's, which puts one before each text: it is left out
+	Thinking  Thinking // Stops, Matcher and LogProbs apply to what follows it
+	Matcher   Matcher  // nil: any text. The engine closes it, whatever happens
+	Endless   bool     // no end token is picked: the answer ends at TokensMax or a stop text. Not with a Matcher
+	LogProbs  int      // how many alternatives to report with each token; -1 reports nothing
+	Live      bool     // the caller reads while the answer grows
+	Unspaced  bool     // a blank at the answer's begin is the tokenizer's, which puts one before each text: it is left out
 }
 
 // Finish is why an answer ended.
@@ -59,23 +60,26 @@ type LogProb struct {
 
 // Answer is what came out, or since the last look at a Stream.
 type Answer struct {
-	Text         string
-	LogProbs     []LogProb
-	Finish       Finish // empty while it grows
-	TokensPrompt int
-	TokensCached int // of the prompt, taken from an earlier one
-	Tokens       int // of the answer so far, its end token included
+	Text            string
+	Reasoning       string // the thinking before Text
+	LogProbs        []LogProb
+	Finish          Finish // empty while it grows
+	TokensPrompt    int
+	TokensCached    int // of the prompt, taken from an earlier one
+	Tokens          int // of the answer so far, its end token included
+	TokensReasoning int // the part of Tokens that was thinking, with its markers
 }
 
 // Stream is an answer in the making. Its size is bounded by the request, so the engine never waits for its reader.
 type Stream struct {
-	live  bool
-	news  chan struct{} // holds at most one: there is something to look at
-	mu    sync.Mutex
-	next  Answer // not yet looked at; its text is kept beside it, where it can grow
-	text  []byte
-	ended bool
-	err   error
+	live      bool
+	news      chan struct{} // holds at most one: there is something to look at
+	mu        sync.Mutex
+	next      Answer // not yet looked at; its text is kept beside it, where it can grow
+	text      []byte
+	reasoning []byte
+	ended     bool
+	err       error
 }
 
 // Next waits for more of the answer; after its end it returns io.EOF.
@@ -104,6 +108,7 @@ func (s *Stream) Wait(ctx context.Context) (Answer, error) {
 			return Answer{}, err
 		}
 		a.Text, a.LogProbs = whole.Text+a.Text, append(whole.LogProbs, a.LogProbs...)
+		a.Reasoning = whole.Reasoning + a.Reasoning
 		whole = a
 	}
 }
@@ -114,12 +119,12 @@ func (s *Stream) look() (a Answer, ok bool, err error) {
 	switch {
 	case s.err != nil:
 		return Answer{}, false, s.err
-	case s.next.Finish == "" && (len(s.text) > 0 || s.next.LogProbs != nil) && s.live,
+	case s.next.Finish == "" && (len(s.text)+len(s.reasoning) > 0 || s.next.LogProbs != nil) && s.live,
 		s.next.Finish != "" && !s.ended:
 		a = s.next
-		a.Text = string(s.text)
+		a.Text, a.Reasoning = string(s.text), string(s.reasoning)
 		s.ended = a.Finish != ""
-		s.text, s.next.LogProbs = s.text[:0], nil
+		s.text, s.reasoning, s.next.LogProbs = s.text[:0], s.reasoning[:0], nil
 		return a, true, nil
 	case s.ended:
 		return Answer{}, false, io.EOF
@@ -138,6 +143,8 @@ func (s *Stream) cached(tokens int) {
 func (s *Stream) add(more Answer) {
 	s.mu.Lock()
 	s.text = append(s.text, more.Text...)
+	s.reasoning = append(s.reasoning, more.Reasoning...)
+	s.next.TokensReasoning = max(s.next.TokensReasoning, more.TokensReasoning)
 	s.next.LogProbs = append(s.next.LogProbs, more.LogProbs...)
 	s.next.Tokens, s.next.Finish = more.Tokens, more.Finish
 	tell := s.live || more.Finish != ""

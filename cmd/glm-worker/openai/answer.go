@@ -26,8 +26,11 @@ type form struct {
 var chatForm = form{
 	object: "chat.completion", part: "chat.completion.chunk", prefix: "chatcmpl-",
 	whole: func(m *Model, a engine.Answer) map[string]any {
-		return map[string]any{"index": 0, "message": map[string]any{"role": "assistant", "content": a.Text, "refusal": nil},
-			"logprobs": m.logProbs(a), "finish_reason": a.Finish}
+		message := map[string]any{"role": "assistant", "content": a.Text, "refusal": nil}
+		if a.Reasoning != "" {
+			message["reasoning_content"] = a.Reasoning
+		}
+		return map[string]any{"index": 0, "message": message, "logprobs": m.logProbs(a), "finish_reason": a.Finish}
 	},
 	piece: func(m *Model, a engine.Answer, first bool) map[string]any {
 		delta := map[string]any{}
@@ -36,6 +39,9 @@ var chatForm = form{
 		}
 		if a.Text != "" || first {
 			delta["content"] = a.Text
+		}
+		if a.Reasoning != "" {
+			delta["reasoning_content"] = a.Reasoning
 		}
 		return map[string]any{"index": 0, "delta": delta, "logprobs": m.logProbs(a), "finish_reason": finish(a)}
 	},
@@ -70,11 +76,15 @@ func (s *Server) chat(m *Model, w http.ResponseWriter, r *http.Request) error {
 	if err := m.fits(size); err != nil {
 		return err
 	}
-	prompt, err := m.Chat.Encode(messages)
+	options, err := q.options()
+	if err != nil {
+		return err
+	}
+	prompt, err := m.Chat.Encode(messages, options)
 	if err != nil {
 		return invalid("messages", "%v", err)
 	}
-	e, err := m.request(&q.common, prompt)
+	e, err := m.request(&q.common, prompt.Tokens)
 	if err != nil {
 		return err
 	}
@@ -88,6 +98,7 @@ func (s *Server) chat(m *Model, w http.ResponseWriter, r *http.Request) error {
 	if e.Matcher, err = s.schemas.matcher(m, q.ResponseFormat); err != nil {
 		return err
 	}
+	e.Thinking = thinkingOf(prompt, options.Think, e.Matcher != nil)
 	return answer(m, w, r, e, &q.common, chatForm)
 }
 
@@ -229,7 +240,8 @@ func finish(a engine.Answer) any {
 func usage(a engine.Answer) map[string]any {
 	return map[string]any{
 		"prompt_tokens": a.TokensPrompt, "completion_tokens": a.Tokens, "total_tokens": a.TokensPrompt + a.Tokens,
-		"prompt_tokens_details": map[string]any{"cached_tokens": a.TokensCached},
+		"prompt_tokens_details":     map[string]any{"cached_tokens": a.TokensCached},
+		"completion_tokens_details": map[string]any{"reasoning_tokens": a.TokensReasoning},
 	}
 }
 

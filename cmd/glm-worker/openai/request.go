@@ -38,19 +38,26 @@ type common struct {
 		IncludeObfuscation bool `json:"include_obfuscation"` // padding against eavesdroppers; there are none on a unix socket
 	} `json:"stream_options"`
 
-	// Refused unless they ask for nothing.
-	PresencePenalty  float64         `json:"presence_penalty"`
-	FrequencyPenalty float64         `json:"frequency_penalty"`
-	LogitBias        json.RawMessage `json:"logit_bias"`
+	PresencePenalty   *float64 `json:"presence_penalty"`
+	FrequencyPenalty  *float64 `json:"frequency_penalty"`
+	RepetitionPenalty *float64 `json:"repetition_penalty"` // as in vLLM
+	RepeatPenalty     *float64 `json:"repeat_penalty"`     // llama-server's name for it
+	DoSample          *bool    `json:"do_sample"`          // as in Z.ai's API: false is greedy
+
+	// Refused unless it asks for nothing.
+	LogitBias json.RawMessage `json:"logit_bias"`
 
 	// Of no effect on an answer: accepted.
-	User     json.RawMessage `json:"user"`
-	Metadata json.RawMessage `json:"metadata"`
-	Store    json.RawMessage `json:"store"`
+	User      json.RawMessage `json:"user"`
+	Metadata  json.RawMessage `json:"metadata"`
+	Store     json.RawMessage `json:"store"`
+	RequestID json.RawMessage `json:"request_id"`
+	UserID    json.RawMessage `json:"user_id"`
 }
 
 type chatRequest struct {
 	common
+	thinkingFields
 	Messages            []message       `json:"messages"`
 	MaxCompletionTokens *int            `json:"max_completion_tokens"`
 	ResponseFormat      *responseFormat `json:"response_format"`
@@ -58,14 +65,13 @@ type chatRequest struct {
 	TopLogProbs         *int            `json:"top_logprobs"`
 
 	// Refused unless they ask for nothing.
-	Tools           json.RawMessage `json:"tools"`
-	ToolChoice      json.RawMessage `json:"tool_choice"`
-	Functions       json.RawMessage `json:"functions"`
-	FunctionCall    json.RawMessage `json:"function_call"`
-	Modalities      json.RawMessage `json:"modalities"`
-	Audio           json.RawMessage `json:"audio"`
-	Prediction      json.RawMessage `json:"prediction"`
-	ReasoningEffort json.RawMessage `json:"reasoning_effort"`
+	Tools        json.RawMessage `json:"tools"`
+	ToolChoice   json.RawMessage `json:"tool_choice"`
+	Functions    json.RawMessage `json:"functions"`
+	FunctionCall json.RawMessage `json:"function_call"`
+	Modalities   json.RawMessage `json:"modalities"`
+	Audio        json.RawMessage `json:"audio"`
+	Prediction   json.RawMessage `json:"prediction"`
 
 	// Of no effect on an answer: accepted.
 	ParallelToolCalls json.RawMessage `json:"parallel_tool_calls"`
@@ -93,6 +99,7 @@ type embeddingRequest struct {
 }
 
 type tokenizeRequest struct {
+	thinkingFields
 	Model    string    `json:"model"`
 	Prompt   string    `json:"prompt"`
 	Messages []message `json:"messages"`
@@ -140,6 +147,10 @@ func (m *message) UnmarshalJSON(b []byte) error {
 		Name      string          `json:"name"`
 		Refusal   json.RawMessage `json:"refusal"`
 		ToolCalls json.RawMessage `json:"tool_calls"`
+
+		// Clients send earlier thinking back. It is no part of the prompt.
+		ReasoningContent json.RawMessage `json:"reasoning_content"`
+		Reasoning        json.RawMessage `json:"reasoning"`
 	}
 	d := json.NewDecoder(strings.NewReader(string(b)))
 	d.DisallowUnknownFields()
@@ -186,10 +197,6 @@ func (c *common) check() error {
 	switch {
 	case c.N != nil && *c.N != 1:
 		return unsupported("n", "send the request n times")
-	case c.PresencePenalty != 0:
-		return unsupported("presence_penalty", "leave it at 0")
-	case c.FrequencyPenalty != 0:
-		return unsupported("frequency_penalty", "leave it at 0")
 	case asks(c.LogitBias):
 		return unsupported("logit_bias", "say in response_format what the answer may be")
 	case c.MaxTokens != nil && *c.MaxTokens < 1:
@@ -210,23 +217,29 @@ func (c *common) check() error {
 // params reads how to sample. The default temperature is OpenAI's, 1; 0 is greedy.
 func (c *common) params() (sample.Params, error) {
 	p := sample.Params{Temperature: 1, TopP: 1, Seed: rand.Uint64()}
-	inside := func(name string, value *float64, low, high float64, into *float64) error {
-		if value == nil {
-			return nil
+	for _, f := range []struct {
+		name      string
+		value     *float64
+		low, high float64
+		into      *float64
+	}{
+		{"temperature", c.Temperature, 0, temperatureMax, &p.Temperature},
+		{"top_p", c.TopP, 0, 1, &p.TopP},
+		{"min_p", c.MinP, 0, 1, &p.MinP},
+		{"presence_penalty", c.PresencePenalty, -2, 2, &p.Penalties.Presence},
+		{"frequency_penalty", c.FrequencyPenalty, -2, 2, &p.Penalties.Frequency},
+		{"repeat_penalty", c.RepeatPenalty, 0.01, 10, &p.Penalties.Repetition},
+		{"repetition_penalty", c.RepetitionPenalty, 0.01, 10, &p.Penalties.Repetition},
+	} {
+		if f.value == nil {
+			continue
 		}
-		if *into = *value; *value < low || *value > high {
-			return invalid(name, "%s is %g: it goes from %g to %g", name, *value, low, high)
+		if *f.into = *f.value; *f.value < f.low || *f.value > f.high {
+			return p, invalid(f.name, "%s is %g: it goes from %g to %g", f.name, *f.value, f.low, f.high)
 		}
-		return nil
 	}
-	if err := inside("temperature", c.Temperature, 0, temperatureMax, &p.Temperature); err != nil {
-		return p, err
-	}
-	if err := inside("top_p", c.TopP, 0, 1, &p.TopP); err != nil {
-		return p, err
-	}
-	if err := inside("min_p", c.MinP, 0, 1, &p.MinP); err != nil {
-		return p, err
+	if c.DoSample != nil && !*c.DoSample {
+		p.Temperature = 0
 	}
 	if p.TopP == 0 { // as little as possible is the likeliest token
 		p.TopK, p.TopP = 1, 1
@@ -253,7 +266,6 @@ func (r *chatRequest) check() error {
 		{"modalities", r.Modalities, "this model writes text only"},
 		{"audio", r.Audio, "this model writes text only"},
 		{"prediction", r.Prediction, "leave it out"},
-		{"reasoning_effort", r.ReasoningEffort, "this worker answers without thinking aloud; leave it out or say none"},
 	}
 	for _, f := range refuse {
 		if asks(f.field) {

@@ -202,9 +202,15 @@ func (s *Server) tokenize(m *Model, w http.ResponseWriter, r *http.Request) erro
 		if err != nil {
 			return err
 		}
-		if tokens, err = m.Chat.Encode(messages); err != nil {
+		options, err := q.options()
+		if err != nil {
+			return err
+		}
+		prompt, err := m.Chat.Encode(messages, options)
+		if err != nil {
 			return invalid("messages", "%v", err)
 		}
+		tokens = prompt.Tokens
 	}
 	if tokens == nil {
 		tokens = []int32{}

@@ -13,6 +13,7 @@ type Params struct {
 	MinP        float64 // drop tokens less likely than this share of the likeliest; 0 keeps all
 	TopK        int     // keep so many of the likeliest; 0 keeps all
 	Seed        uint64
+	Penalties   Penalties
 }
 
 // Scratch is memory reused between picks; one goroutine's.
@@ -26,6 +27,9 @@ type Sampler struct {
 	params  Params
 	rng     *rand.Rand
 	scratch *Scratch
+
+	counts  map[int32]int // how often each token is in the output; 0 for one that is only in the prompt
+	counted int           // tokens of the output that are in counts
 }
 
 // New makes a sampler on the goroutine's scratch memory.

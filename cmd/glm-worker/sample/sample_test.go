@@ -117,3 +117,21 @@ func BenchmarkPick(b *testing.B) {
 		})
 	}
 }
+
+func TestPenalize(t *testing.T) {
+	for _, c := range []struct {
+		penalties Penalties
+		want      []float32
+	}{
+		{Penalties{Repetition: 1}, []float32{4, 4, -4, 4}},
+		{Penalties{Presence: 1}, []float32{4, 3, -5, 4}},
+		{Penalties{Frequency: 1}, []float32{4, 2, -5, 4}},
+		{Penalties{Repetition: 2}, []float32{2, 2, -8, 4}},
+	} {
+		s := New(Params{Penalties: c.penalties}, &Scratch{})
+		s.Penalize(make([]float32, 4), []int32{0}, []int32{1})
+		scores := []float32{4, 4, -4, 4}
+		s.Penalize(scores, []int32{0}, []int32{1, 2, 1})
+		require.Equal(t, c.want, scores, "%+v", c.penalties)
+	}
+}

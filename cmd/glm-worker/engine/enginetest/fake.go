@@ -36,6 +36,7 @@ type Model struct {
 	Before    func(batch []engine.Token) error // called before each Decode
 	Recurrent bool                             // Drop forgets the whole slot
 
+	Script      []int32                     // if set, this is the output for every prompt
 	BeforeEmbed func(texts [][]int32) error // called before each Embed
 	OnThreads   func(n int)                 // called by SetThreads
 	OnAbort     func()                      // called by Abort
@@ -104,9 +105,22 @@ func (m *Model) Decode(batch []engine.Token) error {
 		m.cache[t.Slot] = append(m.cache[t.Slot], t.ID)
 		if t.Logits {
 			m.logits[i] = scores(m.cache[t.Slot])
+			if m.Script != nil {
+				m.logits[i] = m.scripted(m.cache[t.Slot])
+			}
 		}
 	}
 	return nil
+}
+
+// scripted makes the next token of the script likeliest. The prompt ends with <|assistant|> and a newline.
+func (m *Model) scripted(tokens []int32) []float32 {
+	out, next := make([]float32, size), End
+	if at := len(tokens) - slices.Index(tokens, Assistant) - 2; at < len(m.Script) {
+		next = m.Script[at]
+	}
+	out[next] = 10
+	return out
 }
 
 // scores make the next byte of the answer likeliest.
