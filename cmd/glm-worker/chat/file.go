@@ -22,7 +22,19 @@ type file struct {
 	vars     map[string]any // the same in every conversation
 	parts    bool           // the template wants content as a list of parts
 	noSystem bool           // the template refuses or ignores system messages
+
+	rendering chan struct{} // has one element for each running rendering
 }
+
+// Limits for a template from an unknown source, in addition to those of package jinja.
+const (
+	// A prompt has at most addedBytesMax + growthMax × the bytes of its messages, because the
+	// tokenizer needs much more time and memory for each byte than the template.
+	addedBytesMax = 1 << 20
+	growthMax     = 4
+	// renderingsMax is how many requests render at once. Each may use all the memory that jinja allows.
+	renderingsMax = 2
+)
 
 func newFile(from Source, vocab Tokenizer) (Template, error) {
 	if strings.TrimSpace(from.Template) == "" {
@@ -30,7 +42,8 @@ func newFile(from Source, vocab Tokenizer) (Template, error) {
 		slog.Warn("the model file has no chat template, so answers may be poor: a default is used", "template", d.name)
 		from.Template = d.template
 	}
-	t := &file{userText: userText{vocab: vocab}, marks: newMarks(from), markers: markersOf(from), source: from}
+	t := &file{userText: userText{vocab: vocab}, marks: newMarks(from), markers: markersOf(from), source: from,
+		rendering: make(chan struct{}, renderingsMax)}
 	for _, m := range t.marks.all {
 		if !m.Control {
 			t.reserved = append(t.reserved, reserved{m.ID, m.Text})
@@ -54,15 +67,16 @@ func (t *file) probe() error {
 	}
 	user := Message{"user", question}
 	ok, err := writes(question, user)
+	last := err
 	for _, other := range []func(){
 		func() { t.parts = true },
 		func() { t.parts = false; delete(t.vars, "tools"); delete(t.vars, "documents") }, // some go over them unasked
 	} {
-		if ok {
+		if ok || errors.Is(last, jinja.ErrLimit) {
 			break
 		}
 		other()
-		ok, _ = writes(question, user)
+		ok, last = writes(question, user)
 	}
 	switch {
 	case !ok && err != nil:
@@ -116,8 +130,9 @@ func withoutSystem(messages []Message) (out []Message) {
 }
 
 func (t *file) render(messages []Message, options Options) (jinja.Text, error) {
-	turns := make([]any, len(messages))
+	turns, size := make([]any, len(messages)), addedBytesMax
 	for i, m := range messages {
+		size += growthMax * len(m.Text)
 		var content any = jinja.User(m.Text)
 		if t.parts {
 			content = []any{jinja.NewDict("type", "text", "text", content)}
@@ -136,7 +151,13 @@ func (t *file) render(messages []Message, options Options) (jinja.Text, error) {
 	if options.Think && options.Effort != "" {
 		vars["reasoning_effort"] = jinja.User(options.Effort)
 	}
-	return t.template.Render(vars, time.Now())
+	t.rendering <- struct{}{}
+	defer func() { <-t.rendering }()
+	out, err := t.template.Render(vars, time.Now())
+	if n := len(out.String()); n > size {
+		return jinja.Text{}, fmt.Errorf("%w: it writes a prompt of %d bytes", jinja.ErrLimit, n)
+	}
+	return out, err
 }
 
 // opening returns what must follow the template's text so that the model thinks or answers at once,

@@ -161,6 +161,7 @@ func TestUnusableTemplates(t *testing.T) {
 		"Hello":                                 "it leaves out what users write",
 		"{{ messages[0].content }}{{ unknown.field }}": `"unknown" is undefined`,
 		"{{ messages[0].content * 1000000000 }}":       "too much memory",
+		"{{ messages[0].content * 100000 }}":           "it writes a prompt of 1200000 bytes",
 	} {
 		_, err := New(Source{Architecture: "any", Template: template}, tokens{})
 		require.ErrorContains(t, err, says)

@@ -60,7 +60,7 @@ func (r *run) repeat(v any, times int64) any {
 	case *List:
 		r.spend(16 * len(v.Items) * int(times))
 		out := &List{tuple: v.tuple}
-		for range times {
+		for i := int64(0); i < times && len(v.Items) > 0; i++ {
 			out.Items = append(out.Items, v.Items...)
 		}
 		return out
@@ -131,6 +131,7 @@ func (r *run) format(t Text, v any) Text {
 		if t.s[i] != '%' {
 			continue
 		}
+		r.step()
 		parts = append(parts, t.Cut(at, i))
 		to := i + 1
 		for to < len(t.s) && strings.IndexByte("0123456789.-+ ", t.s[to]) >= 0 {
@@ -148,7 +149,9 @@ func (r *run) format(t Text, v any) Text {
 		if len(values) == 0 {
 			panic(fmt.Errorf("a format has more places than values"))
 		}
-		parts = append(parts, r.place(how, t.s[to], values[0]))
+		placed := r.place(how, t.s[to], values[0])
+		r.spend(len(placed.s))
+		parts = append(parts, placed)
 		values = values[1:]
 	}
 	return r.join(append(parts, t.Cut(at, len(t.s)))...)

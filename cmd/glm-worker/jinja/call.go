@@ -22,7 +22,7 @@ func (r *run) arguments(x arguments, s *scope) (a args) {
 	for _, e := range x.placed {
 		v := r.eval(e, s)
 		if _, ok := e.(*spread); ok {
-			a.placed = append(a.placed, r.items(v)...)
+			a.placed = append(a.placed, r.copied(v)...)
 			continue
 		}
 		a.placed = append(a.placed, v)

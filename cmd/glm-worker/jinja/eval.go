@@ -11,7 +11,8 @@ type expression interface {
 }
 
 func (r *run) eval(x expression, s *scope) any {
-	r.step()
+	r.enter()
+	defer r.leave()
 	return x.eval(r, s)
 }
 
@@ -101,9 +102,9 @@ func (x *comparison) eval(r *run, s *scope) any {
 func (r *run) compared(op string, left, right any) bool {
 	switch op {
 	case "==":
-		return equal(left, right)
+		return r.equal(left, right)
 	case "!=":
-		return !equal(left, right)
+		return !r.equal(left, right)
 	case "in":
 		return r.contains(right, left)
 	case "not in":
@@ -125,14 +126,14 @@ func (r *run) contains(in, what any) bool {
 		if !ok {
 			panic(fmt.Errorf("%s cannot be in a string", typeName(what)))
 		}
+		checkSearch(in.s, part.s)
 		return strings.Contains(in.s, part.s)
 	case *Dict:
 		_, ok := in.get(what)
 		return ok
 	}
 	for _, item := range r.items(in) {
-		r.step()
-		if equal(item, what) {
+		if r.equal(item, what) {
 			return true
 		}
 	}
@@ -150,8 +151,8 @@ func (x *field) eval(r *run, s *scope) any {
 	case undefined:
 		panic(fmt.Errorf("%q is undefined, so it has no %q", of.name, x.name))
 	case Text:
-		if f := textMethods[x.name]; f != nil {
-			return function(func(r *run, a args) any { return f(r, of, a) })
+		if textMethods[x.name] != nil {
+			return function(func(r *run, a args) any { return r.textMethod(x.name, of, a) })
 		}
 	case *Dict:
 		if f := dictMethods[x.name]; f != nil && !of.open {
@@ -206,9 +207,9 @@ func (l *round) field(name string) any {
 			return a.placed[l.at%len(a.placed)]
 		})
 	case "changed":
-		return function(func(_ *run, a args) any {
+		return function(func(r *run, a args) any {
 			now := &List{Items: a.placed}
-			same := l.last != nil && equal(l.last, now)
+			same := l.last != nil && r.equal(l.last, now)
 			l.last = now
 			return !same
 		})

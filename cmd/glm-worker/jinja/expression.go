@@ -1,6 +1,9 @@
 package jinja
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // tuple is an expression, or several with commas between them.
 func (p *parser) tuple() expression {
@@ -135,11 +138,11 @@ func (p *parser) primary() expression {
 		}
 		return &variable{name: t.text}
 	case quoted:
-		text := t.text
+		parts := []string{t.text}
 		for p.peek().kind == quoted { // as in Python, strings side by side are one
-			text += p.take().text
+			parts = append(parts, p.take().text)
 		}
-		return &literal{value: Plain(text)}
+		return &literal{value: Plain(strings.Join(parts, ""))}
 	case whole:
 		n, err := strconv.ParseInt(t.text, 10, 64)
 		if err != nil {

@@ -33,7 +33,7 @@ func init() {
 		"d":          otherwise,
 		"default":    otherwise,
 		"dictsort": func(r *run, v any, _ args) any {
-			return &List{Items: ordered(r.items(dictMethods["items"](r, dict(v), args{})), func(x, y any) int { return compareLower(x.(*List).Items[0], y.(*List).Items[0]) })}
+			return &List{Items: r.ordered(r.items(dictMethods["items"](r, dict(v), args{})), func(x, y any) int { return compareLower(x.(*List).Items[0], y.(*List).Items[0]) })}
 		},
 		"e":      escape,
 		"escape": escape,
@@ -57,7 +57,7 @@ func init() {
 			return undefined{"the last item of an empty list"}
 		},
 		"length":     length,
-		"list":       func(r *run, v any, _ args) any { return &List{Items: slices.Clone(r.items(v))} },
+		"list":       func(r *run, v any, _ args) any { return &List{Items: r.copied(v)} },
 		"lower":      method("lower"),
 		"map":        mapped,
 		"max":        func(r *run, v any, _ args) any { return extreme(r, v, 1) },
@@ -66,7 +66,7 @@ func init() {
 		"rejectattr": func(r *run, v any, a args) any { return selected(r, v, a, true, false) },
 		"replace":    method("replace"),
 		"reverse": func(r *run, v any, _ args) any {
-			items := slices.Clone(r.items(v))
+			items := r.copied(v)
 			slices.Reverse(items)
 			if _, ok := v.(Text); ok {
 				return r.join(texts(items)...)
@@ -93,6 +93,7 @@ func init() {
 		"sum": func(r *run, v any, a args) any {
 			total := a.get(1, "start", any(int64(0)))
 			for _, x := range r.items(v) {
+				r.step()
 				if path := a.get(0, "attribute", nil); path != nil {
 					x = r.path(x, path)
 				}
@@ -106,20 +107,27 @@ func init() {
 		"unique": func(r *run, v any, _ args) any {
 			var out []any
 			for _, x := range r.items(v) {
+				r.step()
 				if !r.contains(&List{Items: out}, x) {
 					out = append(out, x)
 				}
 			}
 			return &List{Items: out}
 		},
-		"upper":     method("upper"),
-		"wordcount": func(r *run, v any, _ args) any { return int64(len(strings.FieldsFunc(r.text(v).s, space))) },
+		"upper": method("upper"),
+		"wordcount": func(r *run, v any, _ args) any {
+			var n int64
+			for range strings.FieldsFuncSeq(r.text(v).s, space) {
+				n++
+			}
+			return n
+		},
 	}
 }
 
 // method is a filter that calls the string method of that name.
 func method(name string) filter {
-	return func(r *run, v any, a args) any { return textMethods[name](r, r.text(v), a) }
+	return func(r *run, v any, a args) any { return r.textMethod(name, r.text(v), a) }
 }
 
 func dict(v any) *Dict {
@@ -146,8 +154,8 @@ func length(r *run, v any, _ args) any {
 
 func escape(r *run, v any, _ args) any {
 	t := r.text(v)
+	r.spend(len("&amp;") * len(t.s))
 	s := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "'", "&#39;", `"`, "&#34;").Replace(t.s)
-	r.spend(len(s))
 	return t.like(s)
 }
 
@@ -186,6 +194,7 @@ func join(r *run, v any, a args) any {
 	sep := r.text(a.get(0, "d", Text{}))
 	var parts []Text
 	for i, x := range r.items(v) {
+		r.step()
 		if path := a.get(1, "attribute", nil); path != nil {
 			x = r.path(x, path)
 		}
@@ -204,7 +213,9 @@ func indent(r *run, v any, a args) any {
 	}
 	first, blank := truth(a.get(1, "first", false)), truth(a.get(2, "blank", false))
 	var parts []Text
-	for i, line := range r.text(v).split("\n", -1) {
+	text := r.text(v)
+	r.spend(128 * strings.Count(text.s, "\n"))
+	for i, line := range text.split("\n", -1) {
 		if i > 0 {
 			parts = append(parts, Plain("\n"))
 		}
@@ -229,7 +240,6 @@ func toJSON(r *run, v any, a args) any {
 	}
 	b := &buffer{}
 	r.json(b, v, s, 0)
-	r.spend(len(b.s))
 	return b.text()
 }
 
@@ -237,6 +247,7 @@ func toJSON(r *run, v any, a args) any {
 func (r *run) path(v, path any) any {
 	if t, ok := path.(Text); ok {
 		for name := range strings.SplitSeq(t.s, ".") {
+			r.step()
 			v = (&item{of: &literal{v}, at: &literal{Plain(name)}}).eval(r, nil)
 		}
 		return v
@@ -253,6 +264,8 @@ func (r *run) some(v any) []any {
 }
 
 func mapped(r *run, v any, a args) any {
+	r.enter() // the filter that is mapped may be map again
+	defer r.leave()
 	out := &List{}
 	path := a.named["attribute"]
 	for _, x := range r.some(v) {
@@ -304,9 +317,12 @@ func compareLower(a, b any) int {
 	return compare(a, b)
 }
 
-func ordered(items []any, by func(a, b any) int) []any {
-	out := slices.Clone(items)
-	sort.SliceStable(out, func(i, k int) bool { return by(out[i], out[k]) < 0 })
+func (r *run) ordered(items []any, by func(a, b any) int) []any {
+	out := r.copied(&List{Items: items})
+	sort.SliceStable(out, func(i, k int) bool {
+		r.step()
+		return by(out[i], out[k]) < 0
+	})
 	return out
 }
 
@@ -319,8 +335,7 @@ func sorted(r *run, v any, a args) any {
 	if truth(a.get(0, "reverse", false)) {
 		sign = -1
 	}
-	return &List{Items: ordered(r.items(v), func(x, y any) int {
-		r.step()
+	return &List{Items: r.ordered(r.items(v), func(x, y any) int {
 		if path != nil {
 			x, y = r.path(x, path), r.path(y, path)
 		}
@@ -331,6 +346,7 @@ func sorted(r *run, v any, a args) any {
 func extreme(r *run, v any, sign int) any {
 	var best any = undefined{"an item of an empty list"}
 	for i, x := range r.items(v) {
+		r.step()
 		if i == 0 || sign*compareLower(x, best) > 0 {
 			best = x
 		}
@@ -341,7 +357,8 @@ func extreme(r *run, v any, sign int) any {
 func batch(r *run, v any, a args) any {
 	n, out := max(1, a.int(0, "linecount", 1)), &List{}
 	for part := range slices.Chunk(r.items(v), n) {
-		out.Items = append(out.Items, &List{Items: slices.Clone(part)})
+		r.step()
+		out.Items = append(out.Items, &List{Items: part})
 	}
 	return out
 }
@@ -352,7 +369,7 @@ func groupBy(r *run, v any, a args) any {
 	out := &List{}
 	for _, x := range sorted(r, v, args{named: map[string]any{"attribute": path}}).(*List).Items {
 		key := r.path(x, path)
-		if n := len(out.Items); n > 0 && equal(out.Items[n-1].(*List).Items[0], key) {
+		if n := len(out.Items); n > 0 && r.equal(out.Items[n-1].(*List).Items[0], key) {
 			group := out.Items[n-1].(*List).Items[1].(*List)
 			group.Items = append(group.Items, x)
 			continue

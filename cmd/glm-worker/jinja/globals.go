@@ -8,13 +8,13 @@ import (
 
 // globals are the functions that every template has.
 var globals = map[string]any{
-	"dict": function(func(_ *run, a args) any { return newDict(a) }),
-	"namespace": function(func(_ *run, a args) any {
-		d := newDict(a)
+	"dict": function(func(r *run, a args) any { return r.newDict(a) }),
+	"namespace": function(func(r *run, a args) any {
+		d := r.newDict(a)
 		d.open = true
 		return d
 	}),
-	"raise_exception": function(func(r *run, a args) any { panic(Raised(r.text(a.need(0, "a message")).s)) }),
+	"raise_exception": function(func(r *run, a args) any { panic(Raised(shorten(r.text(a.need(0, "a message")).s))) }),
 	"range": function(func(r *run, a args) any {
 		from, to, step := 0, 0, 1
 		if len(a.placed) < 2 {
@@ -32,14 +32,20 @@ var globals = map[string]any{
 		}
 		return out
 	}),
-	"strftime_now": function(func(r *run, a args) any { return Plain(strftime(r.now, a.text(0, "format", nil).s)) }),
+	"strftime_now": function(func(r *run, a args) any {
+		format := a.text(0, "format", nil).s
+		r.spend(len(layouts['c']) * len(format)) // no directive writes more
+		return Plain(strftime(r.now, format))
+	}),
 }
 
-func newDict(a args) *Dict {
+func (r *run) newDict(a args) *Dict {
 	d := NewDict()
 	if len(a.placed) > 0 {
 		from := dict(a.placed[0])
 		for i, key := range from.keys {
+			r.step()
+			r.spend(64)
 			d.set(key, from.at(i))
 		}
 	}

@@ -221,6 +221,19 @@ func TestLimits(t *testing.T) {
 		"{% macro a(n) %}{% if n > 0 %}{{ a(n-1) }}{{ a(n-1) }}{% endif %}{% endmacro %}{{ a(90) }}",
 		"{{ ('a' * 999999)|replace('a', 'aaaaaaaa')|replace('a', 'aaaaaaaa') }}",
 		"{{ 'a'|indent(10**12, true) }}",
+		"{{ ('\\n' * 99999)|indent(0)|length }}",
+		"{{ 1" + strings.Repeat(" + 1", 3000) + " }}",
+		"{% filter trim" + strings.Repeat("|trim", 3000) + " %}{% endfilter %}",
+		"{{ range(99)|tojson(indent='a' * 99999)|length }}",
+		"{{ range(99)|tojson(separators=['a' * 99999, ''])|length }}",
+		"{{ strftime_now('%c' * 99999)|length }}",
+		"{{ ('{0}' * 99999).format('') }}",
+		"{{ ('%%' * 99999) % () }}",
+		"{{ ('a' * 99999).strip('b' * 99999 + 'a') }}",
+		"{{ 'b' * 99999 in 'a' * 99999 }}",
+		"{% set x = [1] * 9999 %}{% for i in range(99) %}{% set y = x|list %}{% endfor %}",
+		"{% set x = [1] * 9999 %}{% for i in range(99) %}{% set y = x|reverse %}{% endfor %}",
+		"{% set x = [1] * 9999 %}{% for i in range(99) %}{% set y = x|default(*x) %}{% endfor %}",
 	} {
 		parsed, err := Parse(template)
 		require.NoError(t, err, template)
@@ -232,6 +245,38 @@ func TestLimits(t *testing.T) {
 		_, err := Parse(deep)
 		require.ErrorContains(t, err, "nested deeper")
 	}
+}
+
+// Every operation that walks a value ends, also if the value has no end or has 2^60 parts.
+func TestLimitsOfValues(t *testing.T) {
+	for _, value := range []string{
+		"{% set n.a = [n] %}",
+		"{% for i in range(60) %}{% set n.a = [n.a, n.a] %}{% endfor %}",
+		"{% for i in range(60) %}{% set n.a = [{'a': n.a, 'b': n.a}] %}{% endfor %}",
+		"{% for i in range(2100) %}{% set n.a = [n.a] %}{% endfor %}",
+	} {
+		for _, use := range []string{
+			"x == x", "x != x", "x in [x]", "x is eq(x)", "[x, x]|unique|length", "[x].count(x)", "[x].index(x)", "[x]|select('in', [x])|length",
+			"x", "x|tojson", "x|string", "x ~ ''", "[x]|join", "'%s' % [x]", "'{}'.format(x)", "x|upper", "loop.changed(x)", "[1][x]",
+		} {
+			template := "{% set n = namespace(a=1) %}" + value + "{% for x in [n.a, n.a] %}{{ " + use + " }}{% endfor %}"
+			parsed, err := Parse(template)
+			require.NoError(t, err, template)
+			_, err = parsed.render(nil, &run{steps: 20_000, bytes: 1 << 20})
+			require.ErrorIs(t, err, ErrLimit, template)
+		}
+	}
+}
+
+func TestLimitsOfTimeAndText(t *testing.T) {
+	parsed, err := Parse("{{ raise_exception('a' * 99999) }}")
+	require.NoError(t, err)
+	_, err = parsed.Render(nil, day)
+	require.Less(t, len(err.Error()), 2*messageMax)
+	_, err = parsed.render(nil, &run{steps: stepsMax, bytes: bytesMax, deadline: time.Unix(1, 0)})
+	require.ErrorIs(t, err, ErrLimit)
+	_, err = Parse(strings.Repeat("a", sourceMax+1))
+	require.ErrorIs(t, err, ErrLimit)
 }
 
 // FuzzTemplate: no template may panic, hang or take memory without bound.

@@ -158,8 +158,11 @@ func (l *lexer) raw() bool {
 			l.fail("{%% raw %%} has no {%% endraw %%}")
 		}
 		from += i
-		inside, _, _ := strings.Cut(l.src[l.at+from+2:], "%}")
-		if strings.TrimFunc(strings.Trim(inside, "-+"), space) != "endraw" {
+		inside := l.src[l.at+from+2:]
+		end := strings.IndexByte(inside, '%') // not "%}", which would search the whole rest for each "{%"
+		closed := end >= 0 && strings.HasPrefix(inside[end:], "%}")
+		inside = inside[:max(0, end)]
+		if !closed || strings.TrimFunc(strings.Trim(inside, "-+"), space) != "endraw" {
 			from += 2
 			continue
 		}

@@ -17,13 +17,14 @@ var textMethods = map[string]func(r *run, t Text, a args) any{
 		return r.changed(t, string(unicode.ToUpper(first))+strings.ToLower(t.s[n:]))
 	},
 	"count": func(_ *run, t Text, a args) any { return int64(strings.Count(t.s, a.text(0, "", nil).s)) },
-	"endswith": func(_ *run, t Text, a args) any {
-		return affix(a, func(s string) bool { return strings.HasSuffix(t.s, s) })
+	"endswith": func(r *run, t Text, a args) any {
+		return r.affix(a, func(s string) bool { return strings.HasSuffix(t.s, s) })
 	},
 	"find": func(_ *run, t Text, a args) any { return runes(t.s, strings.Index(t.s, a.text(0, "", nil).s)) },
 	"format": func(r *run, t Text, a args) any {
 		var parts []Text
 		for rest, next := t, 0; ; {
+			r.step()
 			i := strings.IndexByte(rest.s, '{')
 			if i < 0 {
 				return r.join(append(parts, rest)...)
@@ -104,8 +105,8 @@ var textMethods = map[string]func(r *run, t Text, a args) any{
 		}
 		return list(t.Cut(0, len(strings.TrimSuffix(t.s, "\n"))).split("\n", -1))
 	},
-	"startswith": func(_ *run, t Text, a args) any {
-		return affix(a, func(s string) bool { return strings.HasPrefix(t.s, s) })
+	"startswith": func(r *run, t Text, a args) any {
+		return r.affix(a, func(s string) bool { return strings.HasPrefix(t.s, s) })
 	},
 	"strip": func(_ *run, t Text, a args) any { return t.trim(true, true, stripped(a)) },
 	"title": func(r *run, t Text, _ args) any {
@@ -119,6 +120,14 @@ var textMethods = map[string]func(r *run, t Text, a args) any{
 		}, t.s))
 	},
 	"upper": func(r *run, t Text, _ args) any { return r.changed(t, strings.ToUpper(t.s)) },
+}
+
+// textMethod calls a method of a string. All but two methods search the string for their first argument.
+func (r *run) textMethod(name string, t Text, a args) any {
+	if what, ok := a.get(0, "old", a.get(0, "sep", a.get(0, "chars", nil))).(Text); ok && name != "format" && name != "join" {
+		checkSearch(t.s, what.s)
+	}
+	return textMethods[name](r, t, a)
 }
 
 // changed is s in place of t.
@@ -139,9 +148,10 @@ func list(parts []Text) *List {
 }
 
 // affix says whether one of a string or a tuple of strings fits.
-func affix(a args, fits func(string) bool) bool {
+func (r *run) affix(a args, fits func(string) bool) bool {
 	if l, ok := a.need(0, "a string").(*List); ok {
 		for _, x := range l.Items {
+			r.step()
 			if t, ok := x.(Text); ok && fits(t.s) {
 				return true
 			}
@@ -184,6 +194,7 @@ var dictMethods = map[string]func(r *run, d *Dict, a args) any{
 		r.spend(96 * len(d.keys))
 		out := &List{Items: make([]any, len(d.keys))}
 		for i, key := range d.keys {
+			r.step()
 			out.Items[i] = &List{Items: []any{key, d.at(i)}, tuple: true}
 		}
 		return out
@@ -193,6 +204,7 @@ var dictMethods = map[string]func(r *run, d *Dict, a args) any{
 		r.spend(16 * len(d.keys))
 		out := &List{Items: make([]any, len(d.keys))}
 		for i := range d.keys {
+			r.step()
 			out.Items[i] = d.at(i)
 		}
 		return out
@@ -201,18 +213,18 @@ var dictMethods = map[string]func(r *run, d *Dict, a args) any{
 
 // listMethods are those of Python's lists that change nothing.
 var listMethods = map[string]func(r *run, l *List, a args) any{
-	"count": func(_ *run, l *List, a args) any {
+	"count": func(r *run, l *List, a args) any {
 		n := int64(0)
 		for _, x := range l.Items {
-			if equal(x, a.need(0, "a value")) {
+			if r.equal(x, a.need(0, "a value")) {
 				n++
 			}
 		}
 		return n
 	},
-	"index": func(_ *run, l *List, a args) any {
+	"index": func(r *run, l *List, a args) any {
 		for i, x := range l.Items {
-			if equal(x, a.need(0, "a value")) {
+			if r.equal(x, a.need(0, "a value")) {
 				return int64(i)
 			}
 		}

@@ -1,12 +1,19 @@
 package jinja
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 )
 
 // nestingMax is how deep expressions and blocks may lie in each other, and how deep macros may call each other.
 const nestingMax = 100
+
+// Limits of a template's text. Public templates have up to 20 KB.
+const (
+	sourceMax  = 1 << 20 // bytes
+	targetsMax = 100     // names that one assignment sets
+)
 
 // Template is a parsed template. It does not change, so any goroutine may render it.
 type Template struct{ body []statement }
@@ -15,6 +22,9 @@ type Template struct{ body []statement }
 func Parse(source string) (t *Template, err error) {
 	p := &parser{}
 	defer rescue(&err, func() int { return p.line() })
+	if len(source) > sourceMax {
+		return nil, fmt.Errorf("%w: it has more than %d MiB", ErrLimit, sourceMax>>20)
+	}
 	p.tokens = lex(source)
 	body, _ := p.block("")
 	return &Template{body: body}, nil
@@ -206,6 +216,9 @@ func (p *parser) loop(line int) statement {
 func (p *parser) targets() (names []string) {
 	bracket := p.op("(")
 	for names = []string{p.name()}; p.op(","); names = append(names, p.name()) {
+		if len(names) == targetsMax {
+			fail(p.line(), "more than %d names are set at once", targetsMax)
+		}
 	}
 	if bracket {
 		p.need(operator, ")")

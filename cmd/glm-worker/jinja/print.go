@@ -26,7 +26,10 @@ func (r *run) repr(b *buffer, v any, depth int) {
 	if depth > nestingMax {
 		panic(errNesting)
 	}
-	plain := func(s string) { b.add(Plain(s)) }
+	plain := func(s string) {
+		r.spend(len(s))
+		b.add(Plain(s))
+	}
 	switch v := v.(type) {
 	case nil:
 		plain("None")
@@ -43,8 +46,8 @@ func (r *run) repr(b *buffer, v any, depth int) {
 		if strings.Contains(v.s, "'") && !strings.Contains(v.s, `"`) {
 			mark = `"`
 		}
+		r.spend(2*len(v.s) + 2)
 		s := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`, mark, `\`+mark).Replace(v.s)
-		r.spend(len(s))
 		b.add(v.like(mark + s + mark))
 	case *List:
 		open, close := "[", "]"
@@ -107,10 +110,16 @@ func (r *run) json(b *buffer, v any, s jsonStyle, depth int) {
 	if depth > nestingMax {
 		panic(errNesting)
 	}
-	plain := func(s string) { b.add(Plain(s)) }
+	plain := func(s string) {
+		r.spend(len(s))
+		b.add(Plain(s))
+	}
 	line := func(depth int) {
 		if s.indent != "" {
-			plain("\n" + strings.Repeat(s.indent, depth))
+			plain("\n")
+			for range depth {
+				plain(s.indent)
+			}
 		}
 	}
 	switch v := v.(type) {
@@ -123,7 +132,7 @@ func (r *run) json(b *buffer, v any, s jsonStyle, depth int) {
 	case float64:
 		plain(float(v))
 	case Text:
-		r.spend(len(v.s))
+		r.spend(len(`\u0000`)*len(v.s) + 2) // no byte becomes more
 		b.add(v.like(jsonText(v.s, s.ascii)))
 	case *List:
 		if len(v.Items) == 0 {
@@ -147,7 +156,7 @@ func (r *run) json(b *buffer, v any, s jsonStyle, depth int) {
 		}
 		keys := v.keys
 		if s.sorted {
-			keys = ordered(keys, func(a, b any) int { return compare(a, b) })
+			keys = r.ordered(keys, func(a, b any) int { return compare(a, b) })
 		}
 		plain("{")
 		for i, key := range keys {
@@ -155,8 +164,7 @@ func (r *run) json(b *buffer, v any, s jsonStyle, depth int) {
 				plain(s.item)
 			}
 			line(depth + 1)
-			name := r.text(key)
-			b.add(name.like(jsonText(name.s, s.ascii)))
+			r.json(b, r.text(key), s, depth+1)
 			plain(s.pair)
 			value, _ := v.get(key)
 			r.json(b, value, s, depth+1)

@@ -92,7 +92,7 @@ func (x *forStatement) run(r *run, s *scope) signal {
 func (x *forStatement) each(r *run, s *scope, over any, depth int) {
 	items := r.items(over)
 	if x.only != nil {
-		items = slices.DeleteFunc(slices.Clone(items), func(item any) bool {
+		items = slices.DeleteFunc(r.copied(&List{Items: items}), func(item any) bool {
 			r.step()
 			inner := s.inner()
 			assign(inner, x.targets, item)
@@ -191,6 +191,8 @@ func (r *run) filled(x expression, hole *literal, text Text, s *scope) any {
 	if x == expression(hole) {
 		return text
 	}
+	r.enter()
+	defer r.leave()
 	f := x.(*filtered)
 	return r.apply(f, r.filled(f.of, hole, text, s), s)
 }
@@ -239,6 +241,7 @@ func (x *macroStatement) function(around *scope, caller function) function {
 		}
 		named := maps.Clone(a.named)
 		for i, p := range x.params {
+			r.step()
 			switch v, ok := named[p.name]; {
 			case i < len(a.placed):
 				s.set(p.name, a.placed[i])

@@ -1,6 +1,7 @@
 package jinja
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -88,10 +89,12 @@ func (t Text) splitLast(sep string, times int) (out []Text) {
 		if i < 0 {
 			break
 		}
-		out = append([]Text{t.Cut(i+len(sep), end)}, out...)
+		out = append(out, t.Cut(i+len(sep), end))
 		end = i
 	}
-	return append([]Text{t.Cut(0, end)}, out...)
+	out = append(out, t.Cut(0, end))
+	slices.Reverse(out)
+	return out
 }
 
 // fields splits at white space, at most times times; -1 is no limit.

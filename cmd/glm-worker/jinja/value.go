@@ -146,7 +146,10 @@ func number(v any) (f float64, i int64, isInt, ok bool) {
 	return 0, 0, false, false
 }
 
-func equal(a, b any) bool {
+// equal compares two values, as == does. Values may contain themselves or share their parts.
+func (r *run) equal(a, b any) bool {
+	r.enter()
+	defer r.leave()
 	if x, xi, xInt, ok := number(a); ok {
 		y, yi, yInt, ok := number(b)
 		return ok && (xInt && yInt && xi == yi || !(xInt && yInt) && x == y)
@@ -166,7 +169,7 @@ func equal(a, b any) bool {
 			return false
 		}
 		for i := range a.Items {
-			if !equal(a.Items[i], b.Items[i]) {
+			if !r.equal(a.Items[i], b.Items[i]) {
 				return false
 			}
 		}
@@ -177,7 +180,7 @@ func equal(a, b any) bool {
 			return false
 		}
 		for i, key := range a.keys {
-			if other, ok := b.get(key); !ok || !equal(a.at(i), other) {
+			if other, ok := b.get(key); !ok || !r.equal(a.at(i), other) {
 				return false
 			}
 		}

@@ -7,6 +7,9 @@ import (
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
 )
 
+// variablesMax is the most entries of chat_template_kwargs.
+const variablesMax = 64
+
 // thinkingFields are the three common ways in which a request asks for thinking.
 type thinkingFields struct {
 	ReasoningEffort string `json:"reasoning_effort"` // OpenAI
@@ -29,6 +32,9 @@ func (f *thinkingFields) options() (chat.Options, error) {
 			return o, invalid("thinking.type", "thinking.type is %q: enabled or disabled", f.Thinking.Type)
 		}
 		o.Think = f.Thinking.Type == "enabled"
+	}
+	if n := len(f.TemplateVariables); n > variablesMax {
+		return o, invalid("chat_template_kwargs", "chat_template_kwargs has %d entries: at most %d", n, variablesMax)
 	}
 	for _, name := range []string{"thinking", "enable_thinking"} {
 		switch on := f.TemplateVariables[name].(type) {
