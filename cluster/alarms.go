@@ -28,6 +28,12 @@ func (o *Owner) Lease(key persistence.Key, n uint64, whole time.Duration) (left 
 	return o.alarms.lease(key, n, o.mono(), whole)
 }
 
+// RenewLease gives the entity's n-th attempt the whole time again, from now on.
+func (o *Owner) RenewLease(key persistence.Key, n uint64, whole time.Duration) {
+	o.alarms.clear(key)
+	o.Lease(key, n, whole)
+}
+
 // alarms are an owner's volatile timers, one for each key, by its monotonic clock.
 type alarms struct {
 	mu     sync.Mutex

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -427,7 +428,8 @@ func (n *Node) scheme() string {
 
 func (n *Node) policy(c *Config) tasks.Policy {
 	t := c.Task
-	return tasks.Policy{Timeout: t.Timeout, TimeoutMax: t.TimeoutMax, LeaseMargin: t.LeaseMargin, Attempts: t.Attempts, BackoffMin: t.BackoffMin,
+	return tasks.Policy{Timeout: cmp.Or(t.Timeout, min(time.Minute, t.TimeoutMax)), Renewable: t.Timeout == 0, TimeoutMax: t.TimeoutMax,
+		LeaseMargin: t.LeaseMargin, Attempts: t.Attempts, BackoffMin: t.BackoffMin,
 		BackoffMax: t.BackoffMax, SlowFactor: t.SlowFactor, MovesMax: t.MovesMax, Jitter: rand.Float64,
 		Fair: n.allFair, Bytes: n.allCount, Places: n.allKeepPlaces, Budget: n.budget}
 }

@@ -113,6 +113,13 @@ func (c *Context[S, E]) Lease(n uint64, whole time.Duration) (left time.Duration
 	return c.o.Lease(c.key(), n, whole)
 }
 
+// RenewLease gives attempt n the whole time again, from now on.
+func (c *Context[S, E]) RenewLease(n uint64, whole time.Duration) {
+	if c.o != nil {
+		c.o.RenewLease(c.key(), n, whole)
+	}
+}
+
 // Tell posts a message to any entity, without waiting and without an answer. It belongs to the trace of the message in hand.
 func (c *Context[S, E]) Tell(key persistence.Key, msg any) {
 	if c.o != nil {

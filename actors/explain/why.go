@@ -342,6 +342,8 @@ func (s *Scene) running() Why {
 	switch {
 	case i < 0:
 		return Why{Code: ForLease, Text: fmt.Sprintf("Attempt %d ran on node %s, which is down or was restarted. The task will be queued again; the attempt does not count.", r.Attempt, a.Node)}
+	case !r.Lease.After(s.Now) && r.Timeout() == 0: // Renewals of a lease are not in the journal.
+		return Why{Code: ForAttempt, Text: where + ". It has no timeout, and continues while the engine makes progress."}
 	case !r.Lease.After(s.Now):
 		return until(ForLease, r.Lease, "%s. Its lease has expired: the task will be queued again.", where)
 	}

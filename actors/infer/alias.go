@@ -99,3 +99,6 @@ func (a *alias) CountTokens(ctx context.Context, model string, ms []Message) (in
 	}
 	return 0, fault.New(fault.NotFound, "infer.tokenize", a.Name(), "the engine does not support /tokenize")
 }
+
+// Counters returns those of the engine.
+func (a *alias) Counters(ctx context.Context) uint64 { return countersOf(ctx, a.Engine) }

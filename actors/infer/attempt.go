@@ -3,6 +3,7 @@ package infer
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -117,8 +118,6 @@ func (w *Worker) ask(r *run, serves []string) (a task.Answer, asked bool, err er
 			return a, false, err
 		}
 	}
-	ctx, cancel = context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
 	if r.IsSecond() {
 		w.Meter.Hedges.WithLabelValues("started").Inc()
 	}
@@ -126,10 +125,32 @@ func (w *Worker) ask(r *run, serves []string) (a task.Answer, asked bool, err er
 	answered := false
 	defer func() { w.Board.Ended(r.Work, answered) }()
 	span := w.call(q, r.Work, r.batch)
-	err = w.Run.Ask(ctx, w.Engine, q, r.Work, &a)
+	q.Timed = true
+	err = w.withinLimit(ctx, r, func(ctx context.Context) error { return w.Run.Ask(ctx, w.Engine, q, r.Work, &a) })
 	called(span, &a, err)
 	answered = err == nil
-	return a, !(err != nil && (r.Over() || q.Tool != nil)), err // what was stopped says nothing about the engine, and one tool's trouble nothing about the others
+	// A stopped request says nothing about the engine, and the failure of one tool nothing about the others.
+	return a, err == nil || !r.Over() && q.Tool == nil && !errors.Is(err, errLeaseExpired), err
+}
+
+// withinLimit calls ask under the time limit of a run: its fixed timeout, or that of the watchdog.
+// The context lease ends with the lease as it was claimed.
+func (w *Worker) withinLimit(lease context.Context, r *run, ask func(context.Context) error) (err error) {
+	sent := time.Now()
+	if r.Limit == 0 {
+		ctx, cancel := context.WithTimeout(lease, r.Timeout)
+		defer cancel()
+		err = ask(ctx)
+	} else {
+		ctx, cancel := context.WithCancel(w.ctx)
+		defer cancel()
+		r.OnAbort(cancel)
+		err = watchdog{w.Engine, &w.progress, Postman{w.Router, w.Meter, w.Log}.renew}.run(ctx, r.Work, ask)
+	}
+	if err == nil {
+		w.progress.answered(sent)
+	}
+	return err
 }
 
 func (w *Worker) check(x *task.Work, a *task.Answer) (err error) {

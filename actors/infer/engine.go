@@ -62,6 +62,7 @@ type Request struct {
 
 	ReasoningEffort string                     // one of task.ReasoningEfforts; "": what the engine's settings say
 	Params          map[string]json.RawMessage // further fields of the request; read only
+	Timed           bool                       // The caller limits the time of the request, so HTTPTimeout does not apply.
 
 	// Of a whole OpenAI request, in place of the messages and all settings: where it goes, and what is sent, with Model in it
 	// already. Raw nil: chat.

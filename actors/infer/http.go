@@ -31,7 +31,7 @@ type HTTPOptions struct {
 	APIKey string   // sent as a bearer token; empty sends none
 	Models []string // what it serves; empty: ask it
 
-	Timeout     time.Duration // of one request, under the caller's own deadline; HTTPTimeout when 0
+	Timeout     time.Duration // of one request, under the caller's own deadline; when 0, HTTPTimeout unless the request is Timed
 	DialTimeout time.Duration // of one connection; HTTPDialTimeout when 0
 	Concurrency int           // connections kept open; HTTPConcurrency when 0
 	MaxBody     int64         // bytes of one answer; HTTPMaxBody when 0
@@ -64,6 +64,8 @@ type HTTP struct {
 	root     string // without it: health and tokenize live there
 	client   *http.Client
 	tokenize atomic.Int32 // the dialect of /tokenize that it understood, or noTokenize
+
+	counterSource atomic.Int32 // index of the first of counterSources that the engine has not refused
 
 	listed     atomic.Pointer[[]string]  // models, as it listed them last
 	answeredAt atomic.Pointer[time.Time] // a task, last
@@ -144,9 +146,6 @@ func NewHTTP(o HTTPOptions) (*HTTP, error) {
 }
 
 func setDefaults(o *HTTPOptions) {
-	if o.Timeout == 0 {
-		o.Timeout = HTTPTimeout
-	}
 	if o.DialTimeout == 0 {
 		o.DialTimeout = HTTPDialTimeout
 	}
@@ -294,8 +293,11 @@ func (h *HTTP) countTokens(ctx context.Context, model string, ms []Message, d in
 // call sends one request and reads the whole answer into body, or returns the fault that status,
 // transport and size say. r, when it is for a task, says whose it is.
 func (h *HTTP) call(ctx context.Context, method, target string, r *Request, send []byte, body *bytes.Buffer) error {
-	ctx, cancel := context.WithTimeout(ctx, h.o.Timeout)
-	defer cancel()
+	if h.o.Timeout > 0 || r == nil || !r.Timed {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cmp.Or(h.o.Timeout, HTTPTimeout))
+		defer cancel()
+	}
 	req, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(send))
 	if err != nil {
 		return fault.New(fault.Invalid, "infer.http", h.o.Name, "%w", err)
@@ -378,6 +380,7 @@ func (h *HTTP) Lacks(endpoint string) bool { return h.endpoints.lacks(endpoint, 
 func (h *HTTP) forget() {
 	h.params.forget()
 	h.endpoints.forget()
+	h.counterSource.Store(0)
 }
 
 var (

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/open-autoglm/autoglm/actors/meter"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -48,6 +49,17 @@ func (p Postman) Bring(x *task.Work, answer task.Answer, err error) {
 		err = fmt.Errorf("the answer cannot be stored: %w", err)
 	}
 	_ = p.record(x, &task.Lost{Attempt: x.Attempt, Epoch: x.Epoch, Err: err, RetryAfter: RetryAfterOf(err)}) // it is logged there
+}
+
+// renew asks the task for a new lease. If that fails, the caller may try again until the lease ends.
+func (p Postman) renew(ctx context.Context, x *task.Work) {
+	sent := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, x.Timeout/checksPerTimeout)
+	defer cancel()
+	v, err := p.Router.Ask(ctx, tasks.Key(x.ID), &task.Renew{Attempt: x.Attempt, Epoch: x.Epoch})
+	if renewed, ok := v.(task.Renewed); ok && err == nil {
+		x.Extend(renewed.Lease - time.Since(sent)) // The lease ends here before it ends at the task.
+	}
 }
 
 // record brings one message to its task, until the lease ends.

@@ -56,6 +56,7 @@ type Worker struct {
 	born     *WorkerOptions // what its next life begins with
 	leave    *leave         // the same in all its lives
 	breaker  Breaker
+	progress progressMonitor
 	trials   int  // of inFlight: those that the breaker waits for
 	unpaid   bool // the breaker opened last because the engine's account has no credit
 	models   []string

@@ -175,6 +175,9 @@ func (c *Child) Health(ctx context.Context) error {
 	return c.http.Health(ctx)
 }
 
+// Counters returns a hash of the worker's token counters, or 0 if it publishes none.
+func (c *Child) Counters(ctx context.Context) uint64 { return c.http.Counters(ctx) }
+
 // CountTokens asks the worker's /tokenize, where it has one.
 func (c *Child) CountTokens(ctx context.Context, model string, ms []infer.Message) (int, error) {
 	if err := c.unready(); err != nil {

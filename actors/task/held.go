@@ -2,6 +2,7 @@ package task
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/backoff"
@@ -25,15 +26,17 @@ type Held struct {
 
 // grip is what is held of one attempt: by one run, or by two of which the first answer counts.
 type grip struct {
-	until  time.Duration // end of the lease by mono
-	over   bool          // nobody waits for it any more
-	won    *Work         // the run whose answer counts; nil: none has one yet
-	runs   []*Work       // those that have not failed, 2 at most
-	hands  int           // works not released: len(runs) <= hands <= 2, but for one that won
-	begun  bool          // a run has, or had, a slot of its engine
-	second bool          // there is a second run, or was: one for each attempt
-	err    error         // of a run that failed, of both the first one's: where the other one is has nothing to do with the task
+	until  atomic.Int64 // end of the lease by mono; it is read without the lock
+	over   bool         // nobody waits for it any more
+	won    *Work        // the run whose answer counts; nil: none has one yet
+	runs   []*Work      // those that have not failed, 2 at most
+	hands  int          // works not released: len(runs) <= hands <= 2, but for one that won
+	begun  bool         // a run has, or had, a slot of its engine
+	second bool         // there is a second run, or was: one for each attempt
+	err    error        // of a run that failed, of both the first one's: where the other one is has nothing to do with the task
 }
+
+func (g *grip) left(now time.Duration) time.Duration { return time.Duration(g.until.Load()) - now }
 
 // NewHeld returns an empty set. mono is a clock that nobody sets.
 func NewHeld(mono func() time.Duration) *Held {
@@ -46,7 +49,7 @@ func (h *Held) Missing(asked []Ref) (missing []Ref) {
 	defer h.mu.Unlock()
 	now := h.mono()
 	for _, r := range asked {
-		if g := h.works[r]; g == nil || g.until <= now {
+		if g := h.works[r]; g == nil || g.left(now) <= 0 {
 			missing = append(missing, r)
 		}
 	}
@@ -67,7 +70,7 @@ func (h *Held) Prune() {
 	defer h.mu.Unlock()
 	now := h.mono()
 	for r, g := range h.works {
-		if g.until <= now {
+		if g.left(now) <= 0 {
 			delete(h.works, r)
 		}
 	}
@@ -126,13 +129,13 @@ type Work struct {
 	Lease   time.Time     `json:"lease"` // its end by the owner's wall clock, as journaled
 	Left    time.Duration `json:"left"`  // of the lease when it was claimed, when it comes from afar as it came; what counts
 	Timeout time.Duration `json:"timeout"`
-	Record  Record        `json:"record"` // as claimed
-	Cost    int           `json:"-"`      // tokens that its tenant is charged while it runs; the dispatcher's
-	Begins  uint32        `json:"-"`      // the first of its affinity's marks, where works are grouped by them; the dispatcher's
+	Limit   time.Duration `json:"limit,omitempty"` // of the attempt, if it may outlast Timeout by Renew; 0: it may not
+	Record  Record        `json:"record"`          // as claimed
+	Cost    int           `json:"-"`               // tokens that its tenant is charged while it runs; the dispatcher's
+	Begins  uint32        `json:"-"`               // the first of its affinity's marks, where works are grouped by them; the dispatcher's
 
 	back   func(id string, msg any) // tells its task, to give it back; nil: it can only run into its lease
 	held   *Held                    // nil until it arrived
-	ends   time.Duration            // the lease, by held.mono
 	grip   *grip                    // shared by both runs of an attempt; it and what follows belong to held.mu
 	stop   func()                   // ends what an engine does for it; nil while none does
 	second bool                     // see Second
@@ -148,8 +151,9 @@ func (w *Work) Claimed(back func(id string, msg any)) { w.back = back }
 
 // Arrive puts the work into the hands of this node: h has it until Release or GiveBack, which tells its task by back.
 func (w *Work) Arrive(back func(id string, msg any), h *Held) {
-	w.back, w.held, w.ends = back, h, h.mono()+w.Left
-	w.grip, w.stop, w.free = &grip{until: w.ends, runs: []*Work{w}, hands: 1}, nil, false
+	w.back, w.held = back, h
+	w.grip, w.stop, w.free = &grip{runs: []*Work{w}, hands: 1}, nil, false
+	w.Extend(w.Left)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.works[w.Ref()] = w.grip
@@ -170,7 +174,14 @@ func (w *Work) Remaining() time.Duration {
 	if w.held == nil {
 		return w.Left
 	}
-	return w.ends - w.held.mono()
+	return w.grip.left(w.held.mono())
+}
+
+// Extend records that the task has renewed the lease, and that the given time is left of it.
+func (w *Work) Extend(left time.Duration) {
+	if w.held != nil {
+		w.grip.until.Store(int64(w.held.mono() + left))
+	}
 }
 
 // Release says that the outcome is recorded, or that nobody here works on it any more: its owner learns the

@@ -35,6 +35,12 @@ type (
 		Reason  string `json:"reason"`
 		Free    bool   `json:"free,omitempty"` // nothing went wrong: it may happen as often as it likes
 	}
+	// Renew asks for a whole new lease for an attempt whose engine makes progress. The answer is
+	// Renewed, or Dropped if the attempt has ended.
+	Renew struct {
+		Attempt uint32 `json:"attempt"`
+		Epoch   uint64 `json:"epoch"`
+	}
 	// Cancel ends a task that is not final. The answer is the Record; a final task
 	// refuses with a Conflict.
 	Cancel struct {
@@ -61,6 +67,11 @@ type (
 
 // Dropped answers a Done or Lost that came too late to count.
 type Dropped struct{}
+
+// Renewed answers Renew.
+type Renewed struct {
+	Lease time.Duration `json:"lease"` // from the arrival of Renew on
+}
 
 // Accepted answers Submit.
 type Accepted struct {

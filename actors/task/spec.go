@@ -51,7 +51,7 @@ type Spec struct {
 	DataURL     string            `json:"data_url,omitempty" doc:"http(s) or file URL of text, CSV or JSON. The data is appended to the prompt, or used by steps. It is downloaded for each attempt that needs it."`
 	CallbackURL string            `json:"callback_url,omitempty" doc:"URL that receives a signed POST request (Standard Webhooks) when the task has ended."`
 	Priority    *Priority         `json:"priority,omitempty" doc:"Priority: 0 runs first, 9 last. high is 2, normal 5 (the default), low 8." minimum:"0" maximum:"9"`
-	Timeout     Duration          `json:"timeout,omitempty" doc:"Time limit of one attempt, like \"90s\". Empty: the node's default."`
+	Timeout     Duration          `json:"timeout,omitempty" doc:"Time limit of one attempt, like \"90s\". Empty: the attempt continues while its engine makes progress, unless the node sets task.timeout."`
 	Deadline    *time.Time        `json:"deadline,omitempty" doc:"The task fails if it has not ended by this time."`
 	NotBefore   *time.Time        `json:"not_before,omitempty" doc:"The task does not start before this time."`
 	Retry       *Retry            `json:"retry,omitempty"`

@@ -15,6 +15,7 @@ import (
 type Policy struct {
 	Timeout     time.Duration // of one attempt, when the task names none
 	TimeoutMax  time.Duration // a task may not ask for more
+	Renewable   bool          // An attempt with Timeout may continue up to TimeoutMax while its engine makes progress.
 	LeaseMargin time.Duration // a lease is the timeout and this: fetching, waiting for a slot, answering
 	Attempts    int           // tries of a step, when the task names none
 	BackoffMin  time.Duration
@@ -44,6 +45,15 @@ func (p *Policy) AttemptTimeout(r *task.Record) time.Duration {
 		return min(d, p.TimeoutMax)
 	}
 	return p.Timeout
+}
+
+// attemptLimit returns how long the next attempt of r may take if its lease is renewed, or 0 if its
+// timeout is fixed. A tool shows no progress, so its timeout is always fixed.
+func (p *Policy) attemptLimit(r *task.Record) time.Duration {
+	if !p.Renewable || r.Timeout() > 0 || r.Lane().Endpoint == task.EndpointTool {
+		return 0
+	}
+	return p.TimeoutMax
 }
 
 // kept is what is counted of so many bytes.

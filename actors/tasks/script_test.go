@@ -172,6 +172,8 @@ func (st *stage) say(w []string) string {
 		msg = &task.Lost{Attempt: num(1), Epoch: epoch(), Err: &fault.Error{Op: "engine", Kind: kinds[arg(2)], Err: errors.New(arg(2))}}
 	case "return": // return ATTEMPT [free]: its node does not have it; free: it was not sent
 		msg = &task.Return{Attempt: num(1), Epoch: epoch(), Reason: "the engine is down", Free: arg(2) == "free"}
+	case "renew": // renew ATTEMPT
+		msg = &task.Renew{Attempt: num(1), Epoch: epoch()}
 	case "misfit": // misfit ATTEMPT: too long for its engine, and there are others
 		msg = &task.Lost{Attempt: num(1), Epoch: epoch(), Err: &task.Misfit{Err: fault.New(fault.TooLarge, "infer.http", "", "maximum context length")}}
 	case "cancel":
@@ -217,6 +219,8 @@ func (st *stage) say(w []string) string {
 		fmt.Fprintf(&out, "  accepted: version %d, %v, existed %v\n", v.Version, v.State, v.Existed)
 	case *task.Work:
 		fmt.Fprintf(&out, "  work: attempt %d, until %v\n", v.Attempt, v.Lease.Format("15:04:05"))
+	case task.Renewed:
+		fmt.Fprintf(&out, "  renewed for %v\n", v.Lease)
 	case task.Dropped:
 		out.WriteString("  dropped: too late\n")
 	}

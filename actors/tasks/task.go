@@ -129,12 +129,12 @@ func (t *Task) pending(c *context) {
 			return
 		}
 		t.policy().Budget.Attempt(budgetOf(&r, c.ID()), now)
-		timeout := t.policy().AttemptTimeout(&r)
+		timeout, limit := t.policy().AttemptTimeout(&r), t.policy().attemptLimit(&r)
 		lease := timeout + t.policy().LeaseMargin
 		until := now.Add(lease)
 		c.Commit(task.Fact{Event: task.Claimed, At: now, Attempt: r.Attempt + 1, Epoch: c.Epoch(), Node: m.Node, Boot: m.Boot, Engine: m.Engine, Until: until})
 		c.ReplyWith(func(r task.Record) any {
-			return &task.Work{ID: c.ID(), Attempt: r.Attempt, Epoch: r.Epoch, Lease: until, Left: lease, Timeout: timeout, Record: r}
+			return &task.Work{ID: c.ID(), Attempt: r.Attempt, Epoch: r.Epoch, Lease: until, Left: lease, Timeout: timeout, Limit: limit, Record: r}
 		})
 	case *task.Cancel:
 		c.Commit(task.Fact{Event: task.CancelAsked, At: clock(c), Reason: m.Reason})
@@ -183,6 +183,13 @@ func (t *Task) running(c *context) {
 			return
 		}
 		t.returned(c, m)
+	case *task.Renew:
+		if m.Attempt != r.Attempt || m.Epoch != r.Epoch {
+			t.late(c)
+			return
+		}
+		c.RenewLease(uint64(r.Attempt), leaseOf(&r))
+		c.Reply(task.Renewed{Lease: leaseOf(&r)})
 	case *Claim:
 		c.Refuse(fault.New(fault.Conflict, "task.claim", c.ID(), "attempt %d is already running", r.Attempt))
 	case *task.Cancel:

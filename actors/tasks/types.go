@@ -13,6 +13,8 @@ var types = cluster.NewTypes().
 	Add("done", (*task.Done)(nil)).
 	Add("lost", (*task.Lost)(nil)).
 	Add("return", (*task.Return)(nil)).
+	Add("renew", (*task.Renew)(nil)).
+	Add("renewed", task.Renewed{}).
 	Add("cancel", (*task.Cancel)(nil)).
 	Add("called", (*task.Called)(nil)).
 	Add("forget", (*task.Forget)(nil)).

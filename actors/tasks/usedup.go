@@ -11,6 +11,9 @@ import (
 // ran into its timeout.
 func (p *Policy) usedUp(r *task.Record, kind fault.Kind) string {
 	if kind == fault.Timeout && timedOut(r) {
+		if p.attemptLimit(r) > 0 {
+			return "the engine answered no attempt in time: check the engine's log, or set a long timeout and submit the task with a new id"
+		}
 		return fmt.Sprintf("each attempt exceeded its timeout of %v: increase timeout, and submit the task with a new id", p.AttemptTimeout(r))
 	}
 	return "all attempts have failed: check the task's attempts, increase retry.attempts, and submit the task with a new id"

@@ -113,7 +113,7 @@ type EngineConfig struct {
 	Concurrency int           `koanf:"concurrency" doc:"Maximum number of parallel requests. 0: model.slots for each embedded worker, otherwise 16. It is reduced for a while after status 429 or 503."`
 	Prefetch    int           `koanf:"prefetch" doc:"Number of tasks that the node claims ahead for the engine. 0: the same as concurrency."`
 	APIKeyEnv   string        `koanf:"api_key_env" doc:"Environment variable with the engine's API key."`
-	Timeout     time.Duration `koanf:"timeout" doc:"Time limit of one request, in addition to the task's timeout. 0: 10 minutes."`
+	Timeout     time.Duration `koanf:"timeout" doc:"Time limit of one request, in addition to the task's timeout. 0: none."`
 
 	Headers        map[string]string `koanf:"headers" doc:"Additional HTTP headers for requests to a URL, like {X-Team: data}. Their values are never displayed."`
 	HeadersEnv     map[string]string `koanf:"headers_env" doc:"Additional HTTP headers whose values are in environment variables, like {X-Gateway-Key: GATEWAY_KEY}."`
@@ -207,8 +207,8 @@ type SchedConfig struct {
 
 // TaskConfig is what a task gets that says nothing itself, and what it may ask for.
 type TaskConfig struct {
-	Timeout     time.Duration `koanf:"timeout" doc:"Default time limit of one attempt."`
-	TimeoutMax  time.Duration `koanf:"timeout_max" doc:"Maximum time limit that a task may request."`
+	Timeout     time.Duration `koanf:"timeout" doc:"Time limit of one attempt, for tasks without a timeout. 0: an attempt continues while its engine makes progress, and a tool has one minute."`
+	TimeoutMax  time.Duration `koanf:"timeout_max" doc:"Maximum time of one attempt, and the maximum timeout that a task may request."`
 	LeaseMargin time.Duration `koanf:"lease_margin" doc:"Time in addition to timeout before an attempt counts as lost. It covers data downloads, waiting for a slot, and storing the answer."`
 	Attempts    int           `koanf:"attempts" doc:"Default number of attempts for each step."`
 	BackoffMin  time.Duration `koanf:"backoff_min" doc:"Delay after the first failure. It doubles after each failure, with jitter."`
@@ -339,7 +339,7 @@ func Default() Config {
 		Batch:      batchDefaults(),
 		Scheduling: SchedConfig{Priorities: PrioritiesStrict, Ageing: time.Minute, Ratio: 2, HedgeAfter: 5 * time.Second, HedgeShare: 10},
 		Task: TaskConfig{
-			Timeout: time.Minute, TimeoutMax: time.Hour, LeaseMargin: 30 * time.Second, Attempts: 4,
+			TimeoutMax: time.Hour, LeaseMargin: 30 * time.Second, Attempts: 4,
 			BackoffMin: time.Second, BackoffMax: time.Minute, SlowFactor: 4, RetryFloor: 20, RetryWindow: time.Minute, MovesMax: 100, AsleepAfter: time.Minute,
 		},
 		Source: SourceConfig{SizeMax: 1 << 20, Timeout: 30 * time.Second, RedirectsMax: 5},

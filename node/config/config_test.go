@@ -193,7 +193,7 @@ func TestLoadRefuses(t *testing.T) {
 		{"batch: {size_max: 0}", "batch.size_max"},
 		{"batch: {tokens_max: 0}", "batch.tokens_max"},
 		{"batch: {age_max: -1s}", "batch.age_max"},
-		{"task: {timeout: 2h}", "task.timeout: is 2h0m0s (use more than 0s and at most task.timeout_max, which is 1h0m0s)"},
+		{"task: {timeout: 2h}", "task.timeout: is 2h0m0s (use 0s to task.timeout_max, which is 1h0m0s)"},
 		{"task: {lease_margin: 1ms}", "task.lease_margin"},
 		{"task: {attempts: 0}", "task.attempts"},
 		{"task: {backoff_min: 2h}", "task.backoff_min"},
