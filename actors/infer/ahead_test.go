@@ -31,7 +31,7 @@ func TestWhatWaitedInVainIsNotClaimedAgain(t *testing.T) {
 	}
 	now := time.Now()
 	w.stock.add([]*task.Work{work("runs"), work("waits")}, now)
-	runs := w.stock.start(unbounded)
+	runs := w.stock.start(time.Time{}, unbounded)
 	w.dropStale(now)
 	require.Len(t, w.stock.ready, 1)
 	require.Equal(t, 3, w.room(0, 1))

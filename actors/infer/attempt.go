@@ -61,24 +61,44 @@ func (w *Worker) prepare(ctx context.Context, r *run, serves []string) (q *Reque
 	return w.Run.Prepare(ctx, serves, r.Work)
 }
 
-// start runs one work in a goroutine of its own: the engine first, which frees the slot, then the rest.
+// start gives a slot to a run, or to the group that the run represents.
 func (w *Worker) start(c actor.Context, r *run) {
 	w.inFlight++
-	r.Begin()
 	trial := w.breaker.state != Closed
 	if trial {
 		w.trials++
 	}
+	if r.group == nil || len(r.group.runs) == 1 {
+		w.launch(c, r, w.Engine, trial)
+		return
+	}
+	var inputs []*embeddingInput
+	for _, member := range r.group.runs {
+		inputs = append(inputs, member.input)
+	}
+	shared := newSharedRequest(w.ctx, w.Engine, inputs)
+	for i, member := range r.group.runs {
+		w.launch(c, member, sharedView{w.Engine, shared, i}, trial)
+	}
+}
+
+// launch runs one work in a goroutine of its own: the engine first, which frees the slot, then the rest.
+func (w *Worker) launch(c actor.Context, r *run, engine Engine, trial bool) {
+	r.Begin()
 	self, root, serves := c.Self(), c.ActorSystem().Root, w.models
 	r.batch = w.batches[r.Work]
 	cluster.Dispatcher.Schedule(func() {
-		answer, asked, err := w.ask(r, serves)
+		answer, asked, err := w.ask(r, engine, serves)
 		m := ran{of: w, run: r, used: answer.PromptTokens + answer.OutputTokens, said: answer.OutputTokens, asked: asked, trial: trial, err: err}
 		switch {
 		case err == nil:
 			m.took = answer.EndedAt.Sub(answer.StartedAt)
 		case !answer.StartedAt.IsZero():
 			m.took, m.cut = w.Now().Sub(answer.StartedAt), !asked
+		}
+		if view, ok := engine.(sharedView); ok {
+			last, textsMax := view.shared.leave()
+			m.shares, m.textsMax = !last, textsMax
 		}
 		root.Send(self, m)
 		if asked && tooLong(err) && w.Elsewhere(w.Engine.Name(), r.Work) {
@@ -102,7 +122,7 @@ func (w *Worker) start(c actor.Context, r *run) {
 }
 
 // ask does what needs the slot. asked tells whether the engine is what err is about.
-func (w *Worker) ask(r *run, serves []string) (a task.Answer, asked bool, err error) {
+func (w *Worker) ask(r *run, engine Engine, serves []string) (a task.Answer, asked bool, err error) {
 	defer crashed(&err)
 	ctx, cancel := context.WithTimeout(w.ctx, r.Remaining())
 	defer cancel()
@@ -126,7 +146,7 @@ func (w *Worker) ask(r *run, serves []string) (a task.Answer, asked bool, err er
 	defer func() { w.Board.Ended(r.Work, answered) }()
 	span := w.call(q, r.Work, r.batch)
 	q.Timed = true
-	err = w.withinLimit(ctx, r, func(ctx context.Context) error { return w.Run.Ask(ctx, w.Engine, q, r.Work, &a) })
+	err = w.withinLimit(ctx, r, func(ctx context.Context) error { return w.Run.Ask(ctx, engine, q, r.Work, &a) })
 	called(span, &a, err)
 	answered = err == nil
 	// A stopped request says nothing about the engine, and the failure of one tool nothing about the others.

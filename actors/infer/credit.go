@@ -50,6 +50,9 @@ func (w *Worker) offer(c actor.Context, free int) {
 	}
 	held, waits := w.stock.held(soon, free, w.each())
 	room := w.room(free, waits)
+	if room == 0 && w.stock.growing() && w.breaker.state == Closed && !w.stuck {
+		room = 1
+	}
 	if waits > 0 && room < w.Prefetch/2 {
 		return // the engine has enough for now, and half a prefetch is claimed in fewer commits than its works one by one
 	}

@@ -18,7 +18,7 @@ func (w *Worker) down(c actor.Context, why string) {
 	w.Status.set(func(s *EngineState) { s.Healthy, s.Reason = false, why })
 	w.giveBack("engine " + w.Engine.Name() + " is down")
 	if w.models != nil {
-		w.models = nil
+		w.models, w.stock.textsMax = nil, groupTextsMax // It may be another engine when it is back.
 		w.takeBack(c)
 	}
 }

@@ -36,6 +36,9 @@ type run struct {
 	q      *Request      // nil: not made
 	a      task.Answer   // what is known of the answer before the engine is asked
 	batch  *batch        // from its start on; nil: no trace of its batch is recorded
+
+	input *embeddingInput // nil: it needs a request of its own
+	group *embeddingGroup // of a run with an input, while it waits for a slot
 }
 
 // stock is the works that an inference actor has: those that no engine runs yet, and how many run. It is a value without a clock or a lock.
@@ -50,6 +53,9 @@ type stock struct {
 	shares map[string]*share // by tenant; only of those that have something here
 	makes  int               // requests being made
 	unmade int
+
+	textsMax   int       // of an embeddingGroup; at most groupTextsMax
+	gatherEnds time.Time // A group may start at this time without any further event.
 }
 
 // share is what one tenant has of a stock.
@@ -60,7 +66,9 @@ type share struct {
 	running int               // have a slot
 }
 
-func newStock(places int) stock { return stock{places: places, shares: map[string]*share{}} }
+func newStock(places int) stock {
+	return stock{places: places, shares: map[string]*share{}, textsMax: groupTextsMax}
+}
 
 // placesOf is how many requests of an engine are made at once, where each may have so many bytes of data: fewer where that is much, but as many as its slots.
 func placesOf(slots int, dataMax int64) int {
@@ -99,6 +107,8 @@ func (s *stock) add(works []*task.Work, now time.Time) {
 			h := s.of(r.tenant)
 			h.waits = append(h.waits, r)
 			s.unmade++
+		} else if r.input = inputOf(r); r.input != nil {
+			s.join(r)
 		} else {
 			s.ready = append(s.ready, r)
 		}
@@ -154,8 +164,8 @@ func (s *stock) queue(r *run) {
 }
 
 // start takes the next run for a slot, where a tenant may have at most so many; nil: there is none.
-func (s *stock) start(each int) *run {
-	i := slices.IndexFunc(s.ready, func(r *run) bool { return s.runningOf(r.tenant) < each })
+func (s *stock) start(now time.Time, each int) *run {
+	i := slices.IndexFunc(s.ready, func(r *run) bool { return s.runningOf(r.tenant) < each && !s.gathers(r, now) })
 	if i < 0 {
 		return nil
 	}
@@ -253,7 +263,14 @@ func (s *stock) drop(unmade bool, out func(*run) bool) (all []*run) {
 		all = append(all, r)
 		return true
 	}
-	s.ready = slices.DeleteFunc(s.ready, f)
+	kept := s.ready[:0]
+	for _, r := range s.ready {
+		if r = r.without(f); r != nil {
+			kept = append(kept, r)
+		}
+	}
+	clear(s.ready[len(kept):])
+	s.ready = kept
 	if !unmade || s.unmade == 0 {
 		return all
 	}

@@ -77,7 +77,7 @@ func TestNothingIsFetchedBesideMuchThatWaits(t *testing.T) {
 		s.queue(r)
 	}
 	require.Nil(t, s.toMake())
-	require.NotNil(t, s.start(unbounded))
+	require.NotNil(t, s.start(time.Time{}, unbounded))
 	require.NotNil(t, s.toMake())
 }
 
@@ -125,7 +125,7 @@ func TestATenantLeavesSlotsToOthers(t *testing.T) {
 	s := newStock(makingMax)
 	s.add(works("many", 9, ""), noon)
 	var running []*run
-	for r := s.start(6); r != nil; r = s.start(6) {
+	for r := s.start(time.Time{}, 6); r != nil; r = s.start(time.Time{}, 6) {
 		running = append(running, r)
 	}
 	require.Len(t, running, 6)
@@ -133,7 +133,7 @@ func TestATenantLeavesSlotsToOthers(t *testing.T) {
 	require.Equal(t, map[string]int{"many": 5}, held, "three that wait, and both slots that are free")
 	require.Zero(t, waits)
 	s.add(works("one", 1, ""), noon)
-	require.Equal(t, "one", s.start(6).tenant, "past those that wait for their own")
+	require.Equal(t, "one", s.start(time.Time{}, 6).tenant, "past those that wait for their own")
 	s.ended(running[0])
-	require.Equal(t, "many", s.start(6).tenant)
+	require.Equal(t, "many", s.start(time.Time{}, 6).tenant)
 }

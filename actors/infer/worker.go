@@ -93,6 +93,9 @@ type (
 		trial bool          // its breaker was half open
 		cut   bool          // it was asked, and stopped: nobody waits for the answer any more
 		err   error
+
+		shares   bool // Other runs still wait for the same request, so the slot is not free yet.
+		textsMax int  // see sharedRequest.textsMax
 	}
 	made struct { // a run's request is made, or cannot be
 		of   *Worker
@@ -221,14 +224,21 @@ func (w *Worker) stop(c actor.Context) {
 }
 
 func (w *Worker) ran(c actor.Context, m ran) {
-	w.inFlight--
 	w.unacked++
+	w.spend(m.run.Work, m.charge())
+	if m.shares {
+		return
+	}
+	if m.textsMax > 0 && m.textsMax < w.stock.textsMax {
+		w.stock.textsMax = m.textsMax
+		w.Log.Info("engine refuses long lists of texts: embedding requests get shorter ones", "engine", w.Engine.Name(), "texts", m.textsMax)
+	}
+	w.inFlight--
 	w.stuck = false
 	w.stock.ended(m.run)
 	if m.trial {
 		w.trials--
 	}
-	w.spend(m.run.Work, m.charge())
 	switch kind := fault.KindOf(m.err); {
 	case !m.asked:
 	case m.err == nil:
@@ -266,7 +276,7 @@ func (w *Worker) pump(c actor.Context) {
 	w.shed(now)
 	free := w.breaker.Room(now, min(w.limit.Free(now, w.inFlight), max(0, w.knee.Size()-w.inFlight)), w.trials)
 	for ; free > 0 && !w.suspect; free-- {
-		r := w.stock.start(w.each())
+		r := w.stock.start(now, w.each())
 		if r == nil {
 			break
 		}
@@ -310,7 +320,7 @@ func (w *Worker) each() int {
 // the engine's models, runs that wait too long for their requests, what the dispatcher was not told yet.
 func (w *Worker) wake(c actor.Context, now time.Time, models time.Duration) {
 	at := w.asked.Add(models)
-	soon := []time.Time{w.limit.PausedUntil(), w.breaker.Until()}
+	soon := []time.Time{w.limit.PausedUntil(), w.breaker.Until(), w.stock.gatherEnds}
 	if w.stock.unmade > 0 {
 		soon = append(soon, w.tidied.Add(tidyEvery))
 	}
