@@ -1,7 +1,7 @@
 # Open-AutoGLM. The two commands: make run, make test. Everything they need beyond Go,
 # gcc, g++ and make (and for the tests node, npm, chromium, postgresql, etcd, redis and rabbitmq) they get themselves.
 .DEFAULT_GOAL := help
-.PHONY: help build run test check npm bench peers replay recover chaos brokers brokers-bench compat neighbours soak mutation settings fuzz clean
+.PHONY: help build run test check npm python-sdks quality bench peers replay recover chaos brokers brokers-bench compat neighbours soak mutation settings fuzz clean
 
 GO_SOURCES := $(shell find cmd actors cluster persistence node -name '*.go' -not -path 'cmd/glm-worker/*') go.mod go.sum
 JOBS ?= 2
@@ -26,7 +26,7 @@ run: build ## start three nodes, kill one while tasks run, show that each task w
 
 test: check ## the whole test suite
 
-check: build bin/outside-engine bin/collector npm lint dist-test ## format, linters, vet, layers, all tests: short ones with the race detector, long ones without
+check: build bin/outside-engine bin/collector npm python-sdks lint dist-test ## format, linters, vet, layers, all tests: short ones with the race detector, long ones without
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted: run gofmt -w on"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	@echo "vet"; go vet -p $(JOBS) $(PLAIN) && $(GLM_ENV) go vet -p $(JOBS) ./cmd/glm-worker/...
 	@echo "test: glm-worker"; $(GLM_ENV) go test -p $(JOBS) ./cmd/glm-worker/...
@@ -91,6 +91,16 @@ npm: ## packages for tests: OpenAI's npm client, and what checks the dashboard
 $(NPM)/node_modules/.installed: $(NPM)/package.json $(NPM)/package-lock.json $(NPM)/.npmrc
 	@echo "npm: installing what $(NPM)/package-lock.json names"
 	@cd $(NPM) && npm ci --silent && touch node_modules/.installed
+
+# The Python libraries of OpenAI and Z.ai, for their test. Without them that test is skipped, or fails in CI.
+python-sdks: ## packages for tests: the Python libraries of OpenAI and Z.ai
+	@if python3 -c 'import sys, ensurepip; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
+		then $(MAKE) -s --no-print-directory bin/python-sdks/.installed; \
+		else echo "Python 3.11 with venv is not installed: the Python libraries of OpenAI and Z.ai will not be tested"; fi
+
+bin/python-sdks/.installed: cmd/autoglm/testdata/sdks/requirements.txt
+	@echo "pip: installing what $< names"
+	@python3 -m venv --clear $(@D) && $(@D)/bin/pip install --quiet --no-compile -r $< && touch $@
 
 clean: ## remove what make built or installed; the Go build cache stays
 	@rm -rf bin dist results.jsonl $(NPM)/node_modules $(WEB)/node_modules

@@ -42,7 +42,7 @@ func ParseWindow(s string) (time.Duration, error) {
 // Validate checks what needs nothing but the Header itself, and fills in what follows from it.
 func (h *Header) Validate() (err error) {
 	if h.Table != nil {
-		h.Endpoint, h.Window = cmp.Or(h.Endpoint, EndpointTasks), cmp.Or(h.Window, tableWindow)
+		h.Endpoint, h.Window = cmp.Or(h.Endpoint, EndpointTasks), cmp.Or(h.Window, DefaultWindow)
 	}
 	bad := func(field, format string, args ...any) error {
 		return fault.New(fault.Invalid, "bulk.create", field, format, args...)
@@ -50,6 +50,8 @@ func (h *Header) Validate() (err error) {
 	switch {
 	case h.Table != nil && h.Endpoint != EndpointTasks && h.Endpoint != "":
 		return bad("endpoint", "is %.40q: leave it out, or use %s for a table", h.Endpoint, EndpointTasks)
+	case h.Table != nil && h.DeleteInput:
+		return bad("auto_delete_input_file", "is true, but the content of the batch is read from its table: leave it out")
 	case h.InputFile == "":
 		return bad("input_file_id", "is missing")
 	case h.Endpoint == "":
@@ -191,15 +193,22 @@ func (b *Batches) Watch(id string) (<-chan struct{}, func()) { return b.o.Router
 
 // Used returns a batch that is not final and has a file as its input, "" when there is none.
 func (b *Batches) Used(ctx context.Context, file string) (string, error) {
+	return b.o.reader(ctx, file, "")
+}
+
+// reader returns an unfinished batch, other than except, whose input is the file; "" if there is none.
+func (o *Options) reader(ctx context.Context, file, except string) (string, error) {
 	from := inputKey(file, "")
 	to := append(bytes.Clone(from[:len(from)-1]), 1)
-	for shard := range b.o.Router.Shards() {
-		page, err := b.o.Router.Scan(ctx, shard, IndexInput, from, to, 1)
+	for shard := range o.Router.Shards() {
+		page, err := o.Router.Scan(ctx, shard, IndexInput, from, to, 2)
 		if err != nil {
 			return "", err
 		}
-		if len(page.Rows) > 0 {
-			return string(page.Rows[0].Key[len(from):]), nil
+		for _, row := range page.Rows {
+			if id := string(row.Key[len(from):]); id != except {
+				return id, nil
+			}
 		}
 	}
 	return "", nil

@@ -40,6 +40,7 @@ type Files interface {
 	Open(ctx context.Context, id string, offset int64) (io.ReadCloser, file.Info, error)
 	Register(ctx context.Context, in file.Info) error
 	Forget(ctx context.Context, id string) error
+	Delete(ctx context.Context, id string) error
 
 	OpenRandom(ctx context.Context, id string) (*file.Random, file.Info, error)
 	PutInner(ctx context.Context, key string, r io.Reader) (file.Info, error)

@@ -24,6 +24,17 @@ const (
 // EndpointTasks makes the lines of a batch tasks in this system's own form, with several steps perhaps.
 const EndpointTasks = "/v1/tasks"
 
+// DefaultWindow is the completion window of batches that need not name one.
+const DefaultWindow = "7d"
+
+// CanonicalEndpoint returns OpenAI's name for an endpoint that Z.ai's guides write with /v4.
+func CanonicalEndpoint(endpoint string) string {
+	if rest, ok := strings.CutPrefix(endpoint, "/v4/"); ok {
+		return "/v1/" + rest
+	}
+	return endpoint
+}
+
 // Line is one line of an input: a request.
 type Line struct {
 	CustomID string            `json:"custom_id"`
@@ -111,14 +122,14 @@ func parse(b []byte, endpoint string) (l Line, p *Problem) {
 		return bad(codeMethod, "method", "'method' is %.20q: only POST is possible.", l.Method)
 	case l.URL == "":
 		return bad(codeMissing, "url", "Missing required parameter: 'url'.")
-	case l.URL != endpoint:
+	case CanonicalEndpoint(l.URL) != endpoint:
 		return bad(codeURL, "url", "The URL provided for this request, %.100q, does not match the batch endpoint, %q.", l.URL, endpoint)
 	case len(body) == 0 || bytes.Equal(body, []byte("null")):
 		return bad(codeMissing, "body", "Missing required parameter: 'body'.")
 	case body[0] != '{':
 		return bad(codeInvalid, "body", "'body' is not a JSON object.")
 	}
-	l.Body = body
+	l.URL, l.Body = endpoint, body
 	if l.task, err = l.spec(); err != nil {
 		return Line{}, inBody(err)
 	}

@@ -22,6 +22,7 @@ type Header struct {
 	CallbackURL   string            `json:"callback_url,omitempty"`   // gets the events of this batch, beside those of the configuration
 	Priority      *task.Priority    `json:"priority,omitempty"`       // of lines that name none
 	RetryOf       string            `json:"retry_of,omitempty"`       // the batch whose failed lines these are
+	DeleteInput   bool              `json:"delete_input,omitempty"`   // The input file is deleted when all lines have completed.
 
 	Table     *Table `json:"table,omitempty"`      // what is asked about the rows of a table
 	TableFile string `json:"table_file,omitempty"` // the table, once InputFile has its lines
@@ -41,8 +42,8 @@ func (h *Header) equal(o *Header) bool {
 func (h *Header) Input() string { return cmp.Or(h.TableFile, h.InputFile) }
 
 // plain is what of a Header can be compared.
-func (h *Header) plain() [8]any {
-	return [8]any{h.Input(), h.Endpoint, h.Window, h.Within, h.OutputExpires, h.MixedModels, h.CallbackURL, h.RetryOf}
+func (h *Header) plain() [9]any {
+	return [9]any{h.Input(), h.Endpoint, h.Window, h.Within, h.OutputExpires, h.MixedModels, h.CallbackURL, h.RetryOf, h.DeleteInput}
 }
 
 // Problem is what is wrong with a line of the input, as OpenAI's API says it.

@@ -38,7 +38,6 @@ type Question struct {
 const (
 	questionsMax  = 100
 	columnNameMax = 255 // bytes of a new column's name
-	tableWindow   = "7d"
 )
 
 // text is the same for equal tables.

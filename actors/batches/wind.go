@@ -159,8 +159,27 @@ func (d *worker) finish(ctx context.Context, s State) error {
 			}
 		}
 	}
+	if err := d.deleteInput(ctx, s); err != nil {
+		return err
+	}
 	_, err = d.report(ctx, Fact{Event: Finished, Rest: rest, URLs: d.urls(s)}, nil)
 	return err
+}
+
+// deleteInput deletes the input file if the client asked for that. The file stays if a retry of
+// failed lines needs it, or if another batch is reading it.
+func (d *worker) deleteInput(ctx context.Context, s State) error {
+	if !s.Header.DeleteInput || s.Total == 0 || s.Completed < s.Total {
+		return nil
+	}
+	other, err := d.Options.reader(ctx, s.Header.InputFile, d.ID)
+	if err != nil || other != "" {
+		return err
+	}
+	if err := d.Files.Delete(ctx, s.Header.InputFile); !gone(err) {
+		return err
+	}
+	return nil
 }
 
 // rest measures what will be rendered of the lines that were never created.

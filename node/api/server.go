@@ -133,7 +133,7 @@ func New(svc Service, opts ...Option) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("api.new: %w", err)
 	}
-	s.handler = pace(*lim, observed)
+	s.handler = pace(*lim, openai.WithZaiPaths(observed))
 	if own {
 		s.front.Open(s.handler)
 	}

@@ -52,13 +52,14 @@ func (s *server) batchRoutes(mux *http.ServeMux) {
 type batchRequest struct {
 	InputFileID   string            `json:"input_file_id"`
 	Endpoint      string            `json:"endpoint" required:"false" doc:"Required unless there is a table."`
-	Window        string            `json:"completion_window" required:"false" doc:"24h, or another duration from 1s to 365d. Required unless there is a table, whose default is 7d."`
+	Window        completionWindow  `json:"completion_window" required:"false" doc:"24h, or another duration from 1s to 365d. null is 7d, which is also the default for a table."`
 	Metadata      map[string]string `json:"metadata" required:"false"`
 	OutputExpires *expiresAfter     `json:"output_expires_after" required:"false"`
 	MixedModels   bool              `json:"mixed_models" required:"false" doc:"Allow lines with different models."`
 	CallbackURL   string            `json:"callback_url" required:"false" doc:"URL that is notified when the batch has ended."`
 	Priority      *task.Priority    `json:"priority" required:"false" minimum:"0" maximum:"9" doc:"Priority of its lines: 0 runs first, 9 last; high is 2, normal 5, low 8."`
 	Table         *batches.Table    `json:"table" required:"false" doc:"Questions about the rows of the input file, which is a table. GET /v1/batches/{id}/content returns it with the answers."`
+	DeleteInput   *bool             `json:"auto_delete_input_file" required:"false" doc:"Delete the input file when all lines have completed, as Z.ai's API does."`
 }
 
 type expiresAfter struct {
@@ -67,9 +68,13 @@ type expiresAfter struct {
 }
 
 func (q *batchRequest) header() (*batches.Header, error) {
-	h := &batches.Header{InputFile: q.InputFileID, Endpoint: q.Endpoint, Window: q.Window, Metadata: q.Metadata, MixedModels: q.MixedModels,
-		CallbackURL: q.CallbackURL, Priority: q.Priority, Table: q.Table}
-	for _, f := range []struct{ name, value string }{{"input_file_id", q.InputFileID}, {"endpoint", q.Endpoint}, {"completion_window", q.Window}} {
+	if q.Window == "" && q.fromZai() {
+		q.Window = batches.DefaultWindow
+	}
+	h := &batches.Header{InputFile: q.InputFileID, Endpoint: batches.CanonicalEndpoint(q.Endpoint), Window: string(q.Window),
+		Metadata: q.Metadata, MixedModels: q.MixedModels, CallbackURL: q.CallbackURL, Priority: q.Priority, Table: q.Table,
+		DeleteInput: q.DeleteInput != nil && *q.DeleteInput}
+	for _, f := range []struct{ name, value string }{{"input_file_id", q.InputFileID}, {"endpoint", q.Endpoint}, {"completion_window", h.Window}} {
 		if f.value == "" && (q.Table == nil || f.name == "input_file_id") {
 			return nil, Invalid(f.name, "missing_required_parameter", "Missing required parameter: '%s'.", f.name)
 		}
