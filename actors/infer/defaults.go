@@ -1,7 +1,9 @@
 package infer
 
 import (
+	"cmp"
 	"encoding/json"
+	"maps"
 
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -30,4 +32,50 @@ func (d Defaults) Check() error {
 		return err
 	}
 	return task.CheckParams(d.Params, "params")
+}
+
+// prepare returns a copy of a task's request with the defaults and the prepared response_format.
+func (d Defaults) prepare(r *Request) *Request {
+	q := *r
+	q.MaxTokens = cmp.Or(r.MaxTokens, d.MaxTokens)
+	q.defaults, q.format = d, prepareFormat(r.Format)
+	return &q
+}
+
+// furtherFields returns the fields of a request that chatRequest does not have. In ascending
+// priority, they come from the engine's effort, the engine's params, the task's effort and the task's
+// params. The value null means that the field is not sent.
+func furtherFields(r *Request, use spellings) map[string]json.RawMessage {
+	if use == 0 && len(r.defaults.Params)+len(r.Params) == 0 {
+		return nil
+	}
+	fields := map[string]json.RawMessage{}
+	if r.ReasoningEffort == "" {
+		mergeFields(fields, effortFields(r.effort(), use))
+	}
+	mergeFields(fields, r.defaults.Params)
+	for name, set := range map[string]bool{"top_p": r.TopP != nil, "seed": r.Seed != nil, "stop": len(r.Stop) > 0} {
+		if set {
+			delete(fields, name)
+		}
+	}
+	if r.ReasoningEffort != "" {
+		mergeFields(fields, effortFields(r.ReasoningEffort, use))
+	}
+	mergeFields(fields, r.Params)
+	return fields
+}
+
+// mergeFields copies fields. It merges the two objects that contain a spelling of the effort key by
+// key, so that other keys in them do not remove the effort.
+func mergeFields(into, from map[string]json.RawMessage) {
+	for name, value := range from {
+		var old, added map[string]json.RawMessage
+		if (name == fieldThinking || name == fieldTemplate) &&
+			json.Unmarshal(into[name], &old) == nil && old != nil && json.Unmarshal(value, &added) == nil && added != nil {
+			maps.Copy(old, added)
+			value, _ = json.Marshal(old) // the values were read from JSON
+		}
+		into[name] = value
+	}
 }

@@ -70,6 +70,10 @@ type Request struct {
 	Raw      json.RawMessage
 
 	Tool *task.Call // in place of all but Model and Trace: what package tool runs
+
+	// Defaults.prepare sets these two.
+	defaults Defaults
+	format   outputFormat
 }
 
 // Response is what an engine said.

@@ -181,44 +181,63 @@ func (h *HTTP) Do(ctx context.Context, r *Request) (*Response, error) {
 func (h *HTTP) doChat(ctx context.Context, r *Request) (*Response, error) {
 	body := getBuffer()
 	defer putBuffer(body)
-	if err := h.post(ctx, "/chat/completions", r, body); err != nil {
+	r = h.o.Defaults.prepare(r)
+	sent, err := h.negotiate(ctx, "/chat/completions", r, body)
+	if err != nil {
 		return nil, err
 	}
-	return decodeChat(h.o.Name, r, body.Bytes())
+	res, err := decodeChat(h.o.Name, r, body.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	res.addWarning(effortWarning(r, sent.refusedSpellings.sent(r), res))
+	return res, nil
 }
 
 // post sends a request with the params that the engine takes, and reads the whole answer into body.
 func (h *HTTP) post(ctx context.Context, path string, r *Request, body *bytes.Buffer) error {
+	_, err := h.negotiate(ctx, path, r, body)
+	return err
+}
+
+// negotiate is post, and also returns the params of the last request. The loop ends because each
+// refusal removes an option from the params for good.
+func (h *HTTP) negotiate(ctx context.Context, path string, r *Request, body *bytes.Buffer) (params, error) {
 	send, next := getBuffer(), getBuffer()
 	defer func() { putBuffer(send); putBuffer(next) }()
 	invalid := func(err error) error {
 		return fault.New(fault.Invalid, "infer.http", h.o.Name, "request of %s: %w", r.Key, err)
 	}
-	p, learned := h.params.of(r.Model), false
+	p := h.params.of(r)
 	if err := p.encode(send, r); err != nil {
-		return invalid(err)
+		return p, invalid(err)
 	}
+	var refusals []string
 	for {
 		err := h.call(ctx, http.MethodPost, h.base+path, r, send.Bytes(), body)
 		a, refused := errors.AsType[*answered](err)
 		if !refused {
-			if err == nil && learned && h.params.learn(r.Model, p) {
-				h.o.Log.Info("engine refuses a parameter that the task did not set: it is replaced from now on", "engine", h.o.Name, "model", r.Model, "sent", p)
+			proven := p.provenFormats
+			p.provenFormats |= p.bestFormat(r)
+			learned := err == nil && (len(refusals) > 0 || p.provenFormats != proven) && h.params.learn(r, p)
+			if learned && len(refusals) > 0 {
+				h.o.Log.Info("engine refuses a parameter: it is replaced from now on",
+					"engine", h.o.Name, "model", r.Model, "sent", p, "refusals", strings.Join(refusals, "; "))
 			}
-			return err
+			return p, err
 		}
-		again := false
-		if p, again = p.after(a.status, decodeError(body.Bytes()), r); !again {
-			return err
+		refusal, again := decodeError(body.Bytes()), false
+		if p, again = p.after(a.status, refusal, r); !again {
+			return p, err
 		}
 		next.Reset()
 		if err := p.encode(next, r); err != nil {
-			return invalid(err)
+			return p, invalid(err)
 		}
 		if bytes.Equal(send.Bytes(), next.Bytes()) { // it was the client's own
-			return err
+			return p, err
 		}
-		send, next, learned = next, send, true
+		send, next, refusals = next, send, append(refusals, refusal.message)
 		body.Reset()
 	}
 }

@@ -3,6 +3,7 @@ package infer
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"log/slog"
 	"net/http"
@@ -20,7 +21,9 @@ import (
 //
 //	params of the model ─► request ─► 400 "temperature …" ─► without it ─► 200 ─► remembered, until the engine cannot be reached
 //
-// What the task itself set stays: its engine's refusal is the task's error.
+// What the task itself set stays: its engine's refusal is the task's error. The reasoning effort
+// and the response_format have several forms, of which the engine must accept one: see effort.go and
+// format.go.
 
 // The settings of params.
 const (
@@ -51,6 +54,13 @@ type params struct {
 	maxTokens   string   // the name of max_tokens; "": as it is
 	noStream    bool     // "stream": false is not sent
 	renamed     bool     // the engine did not know the other name
+
+	refusedSpellings refusedSpellings // of the reasoning effort
+	refusedFormats   formats          // types of response_format that the model does not support
+	provenFormats    formats          // types with which the model has answered
+	refusedForSchema formats          // types that the engine refused for the response_format of this request
+	needsJSONWord    bool             // json_object needs the word JSON in the messages
+	noSystem         bool             // the chat template refuses system messages
 }
 
 // refusedForm is how engines say that they do not know a parameter.
@@ -62,6 +72,13 @@ func (p params) after(status int, e engineError, r *Request) (next params, again
 		return p, false
 	}
 	about := strings.ToLower(e.param + " " + e.message)
+	if next, ok := p.afterFormat(about, r); ok {
+		return next, true
+	}
+	if next, ok := p.refusedSpellings.after(about, r); ok {
+		p.refusedSpellings = next
+		return p, true
+	}
 	now, other := cmp.Or(p.maxTokens, MaxTokens), MaxCompletionTokens
 	if now == other {
 		other = MaxTokens
@@ -104,31 +121,54 @@ const paramsMax = 256
 
 // paramBook has the params of an engine's models. It is safe for many goroutines.
 type paramBook struct {
-	first params // of a model that is not in it
-	mu    sync.Mutex
-	known map[string]params
+	first   params // of a model that is not in it
+	mu      sync.Mutex
+	known   map[string]params
+	schemas map[schemaKey]formats // params.refusedForSchema; at most paramsMax entries
 }
 
-func (b *paramBook) of(model string) params {
+// schemaKey identifies a response_format for a model.
+type schemaKey struct {
+	model  string
+	format [sha256.Size]byte
+}
+
+func schemaKeyOf(r *Request) schemaKey { return schemaKey{r.Model, sha256.Sum256(r.Format)} }
+
+// of returns the params for a request.
+func (b *paramBook) of(r *Request) params {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if p, ok := b.known[model]; ok {
-		return p
+	p, ok := b.known[r.Model]
+	if !ok {
+		p = b.first
 	}
-	return b.first
+	if len(b.schemas) > 0 && len(r.Format) > 0 {
+		p.refusedForSchema = b.schemas[schemaKeyOf(r)]
+	}
+	return p
 }
 
-// learn tells whether that is new.
-func (b *paramBook) learn(model string, p params) bool {
+// learn remembers the params with which the engine answered a request. It reports whether they are
+// new.
+func (b *paramBook) learn(r *Request, p params) (changed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if old, ok := b.known[model]; ok && old == p {
-		return false
+	if p.refusedForSchema != 0 {
+		if b.schemas == nil || len(b.schemas) >= paramsMax {
+			b.schemas = map[schemaKey]formats{}
+		}
+		key := schemaKeyOf(r)
+		changed = b.schemas[key] != p.refusedForSchema
+		b.schemas[key], p.refusedForSchema = p.refusedForSchema, 0
+	}
+	if old, ok := b.known[r.Model]; ok && old == p {
+		return changed
 	}
 	if b.known == nil || len(b.known) >= paramsMax {
 		b.known = map[string]params{}
 	}
-	b.known[model] = p
+	b.known[r.Model] = p
 	return true
 }
 
@@ -136,7 +176,7 @@ func (b *paramBook) learn(model string, p params) bool {
 func (b *paramBook) forget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.known = nil
+	b.known, b.schemas = nil, nil
 }
 
 // LogValue tells what an engine is sent.

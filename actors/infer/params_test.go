@@ -102,13 +102,13 @@ func TestWhatAnEngineTaughtIsForgotten(t *testing.T) {
 	defer h.Close()
 	_, err = h.Do(t.Context(), ask("q"))
 	require.NoError(t, err)
-	require.Nil(t, h.params.of("m").temperature)
+	require.Nil(t, h.params.of(&Request{Model: "m"}).temperature)
 	h.endpoints.learn(task.EndpointEmbeddings, io.EOF, time.Now())
 	require.True(t, h.Lacks(task.EndpointEmbeddings))
 	require.NoError(t, s.Close())
 	_, err = h.Do(t.Context(), ask("q"))
 	require.Error(t, err)
-	require.NotNil(t, h.params.of("m").temperature)
+	require.NotNil(t, h.params.of(&Request{Model: "m"}).temperature)
 	require.False(t, h.Lacks(task.EndpointEmbeddings))
 }
 

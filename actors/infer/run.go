@@ -35,8 +35,8 @@ type Runner struct {
 	Now     func() time.Time
 
 	mu      sync.Mutex
-	schemas map[string]*schema.Schema // by response_format
-	size    int                       // of schemas; <= schemasMax but for the newest
+	schemas map[schemaUse]*schema.Schema
+	size    int // of schemas; <= schemasMax but for the newest
 	kept    keptData
 }
 
@@ -129,18 +129,20 @@ func modelOf(queue string, models []string) string {
 }
 
 // Check holds an answer against the promised form. An engine that cannot keep to a
-// form may do so at another try, so the kind is Malformed, which is retried.
+// form may do so at another try, so the kind is Malformed, which is retried. Check
+// replaces an answer that has its JSON in a Markdown code block with that JSON.
 func (r *Runner) Check(format json.RawMessage, a *task.Answer) error {
 	if len(format) == 0 || stopped(a.Body) {
 		return nil
 	}
-	form, object, err := r.schema(format)
+	form, object, err := r.schema(schemaUse{string(format), len(a.Body) > 0})
 	if err != nil || form == nil && !object {
 		return err
 	}
+	a.Text = unfenced(a.Text)
 	bad := func(text string, err error) error {
 		cut := finishOf(a.FinishReason) == finishCut
-		short := cut && unfinished(text)
+		short := cut && unfinished(strings.TrimPrefix(strings.TrimSpace(text), "```json"))
 		if short {
 			err = fmt.Errorf("it ended after %d tokens because of the length limit; the prompt had %d tokens", a.OutputTokens, a.PromptTokens)
 		}
@@ -214,23 +216,34 @@ func isObject(text string) error {
 	return err
 }
 
-func (r *Runner) schema(format json.RawMessage) (s *schema.Schema, object bool, err error) {
+// schemaUse identifies a compiled schema. For a whole request, the keyword "format" is only an
+// annotation, as in the standard. For other tasks it is checked.
+type schemaUse struct {
+	format       string // the response_format
+	wholeRequest bool
+}
+
+func (r *Runner) schema(use schemaUse) (s *schema.Schema, object bool, err error) {
 	r.mu.Lock()
-	s, ok := r.schemas[string(format)]
+	s, ok := r.schemas[use]
 	r.mu.Unlock()
 	if ok && s != nil {
 		return s, false, nil
 	}
-	f, s, err := task.CompileFormat(format)
+	var options []schema.Option
+	if !use.wholeRequest {
+		options = append(options, schema.AssertFormats)
+	}
+	f, s, err := task.CompileFormat(json.RawMessage(use.format), options...)
 	if err != nil || s == nil {
 		return nil, f.Type == "json_object", err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.schemas == nil || r.size+s.Size() > schemasMax {
-		r.schemas, r.size = map[string]*schema.Schema{}, 0
+		r.schemas, r.size = map[schemaUse]*schema.Schema{}, 0
 	}
 	r.size += s.Size()
-	r.schemas[string(format)] = s
+	r.schemas[use] = s
 	return s, false, nil
 }

@@ -52,11 +52,20 @@ func leastTokens(s string) float64 {
 
 // warn adds to an answer what may be wrong with it.
 func warn(q *Request, res *Response) {
-	if res.Warning = truncated(q, res); res.Warning != "" {
-		res.Truncated = true
-	} else if finishOf(res.FinishReason) == finishHeld {
-		res.Warning = "the engine's content filter ended the answer early"
+	warning := truncated(q, res)
+	res.Truncated = warning != ""
+	res.addWarning(warning)
+	if finishOf(res.FinishReason) == finishHeld {
+		res.addWarning("the engine's content filter ended the answer early")
 	}
+}
+
+// addWarning appends a warning, unless it is empty.
+func (res *Response) addWarning(warning string) {
+	if res.Warning != "" && warning != "" {
+		res.Warning += "; "
+	}
+	res.Warning += warning
 }
 
 // truncated returns a warning where an engine counted fewer tokens in a prompt than it can have; "" otherwise, and where the engine did not count.

@@ -45,7 +45,7 @@ func boundUsage(q *Request, res *Response, size, choices int) {
 // promptBounds returns the most tokens that the prompt of a request can have, and an estimate.
 func promptBounds(q *Request) (most, rough int) {
 	if q.Raw == nil {
-		most = unseenMax + len(q.Format)
+		most = unseenMax + len(q.Format) + len(q.format.prompt)
 		for _, m := range q.Messages {
 			most += len(m.Content) + 4*tokensPerMessage
 		}

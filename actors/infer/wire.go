@@ -31,7 +31,8 @@ type chatRequest struct {
 func encodeChat(buf *bytes.Buffer, r *Request, p params) error {
 	enc := json.NewEncoder(buf)
 	enc.SetEscapeHTML(false)
-	q := chatRequest{Model: r.Model, Messages: r.Messages, MaxTokens: r.MaxTokens, Temperature: r.Temperature, TopP: r.TopP, Seed: r.Seed, Stop: r.Stop, Format: r.Format}
+	q := chatRequest{Model: r.Model, MaxTokens: r.MaxTokens, Temperature: r.Temperature, TopP: r.TopP, Seed: r.Seed, Stop: r.Stop}
+	q.Format, q.Messages = p.applyFormat(r)
 	if q.Temperature == nil {
 		q.Temperature = p.temperature
 	}
@@ -41,7 +42,31 @@ func encodeChat(buf *bytes.Buffer, r *Request, p params) error {
 	if !p.noStream {
 		q.Stream = new(bool)
 	}
-	return enc.Encode(&q)
+	further := furtherFields(r, p.refusedSpellings.sent(r))
+	for name, value := range further {
+		switch name { // the params of a step replace these fields of its task
+		case "top_p":
+			q.TopP = nil
+		case "seed":
+			q.Seed = nil
+		case "stop":
+			q.Stop = nil
+		}
+		if string(bytes.TrimSpace(value)) == "null" {
+			delete(further, name)
+		}
+	}
+	if err := enc.Encode(&q); err != nil || len(further) == 0 {
+		return err
+	}
+	// Join the two objects: remove the end of the first one, and make the start of the second a comma.
+	end := buf.Len() - len("}\n")
+	buf.Truncate(end)
+	if err := enc.Encode(further); err != nil {
+		return err
+	}
+	buf.Bytes()[end] = ','
+	return nil
 }
 
 // chatResponse is what of an answer is used. Only the choices and their content are read strictly.
@@ -50,11 +75,9 @@ type chatResponse struct {
 	Choices []struct {
 		FinishReason reason `json:"finish_reason"`
 		Message      struct {
-			Content   task.Content               `json:"content"`
+			task.Reply
 			Refusal   lenient[string]            `json:"refusal"`
 			ToolCalls lenient[[]json.RawMessage] `json:"tool_calls"`
-			Thoughts  lenient[string]            `json:"reasoning_content"`
-			Reasoning lenient[string]            `json:"reasoning"`
 		} `json:"message"`
 	} `json:"choices"`
 	Usage lenient[usage]  `json:"usage"`
@@ -103,24 +126,29 @@ func decodeChat(name string, r *Request, body []byte) (*Response, error) {
 	}
 	c := &a.Choices[0]
 	m, end := &c.Message, finishOf(string(c.FinishReason))
-	thinks := m.Thoughts.V+m.Reasoning.V != ""
+	// A model may copy a closing tag from its prompt. Then the tag does not end any thinking.
+	mentioned := slices.ContainsFunc(r.Messages, func(m Message) bool { return strings.Contains(m.Content, task.ThinkClose) })
+	answer, thinking := m.Split(end == finishCut, !mentioned || strings.Contains(m.Content.Text, "\n"+task.ThinkClose+"\n"))
 	switch {
 	case end == finishBroken:
 		return nil, brokenOff(name, "finish_reason "+string(c.FinishReason))
-	case m.Content.Text != "":
+	case answer != "":
 	case m.Refusal.V != "":
 		return nil, fault.New(fault.Refused, "infer.http", name, "the model refused to answer: %s", Shorten(m.Refusal.V))
 	case end == finishHeld:
 		return nil, fault.New(fault.Refused, "infer.http", name, "the engine's content filter blocked the answer")
+	case end == finishCut && (thinking != "" || a.Usage.V.Thoughts.V.Tokens > 0):
+		return nil, fault.New(fault.Invalid, "infer.http", name, "the answer reached its length limit before any content: the model was still thinking").
+			WithRemedy("raise max_tokens, or set reasoning_effort to none or low")
 	case end == finishCut:
 		return nil, fault.New(fault.Invalid, "infer.http", name, "the answer reached its length limit before any content").
 			WithRemedy("raise max_tokens")
 	case len(m.ToolCalls.V) > 0:
 		return nil, fault.New(fault.Invalid, "infer.http", name, "the model called a tool instead of answering")
-	case !m.Content.Set || thinks && c.FinishReason == "":
+	case !m.Content.Set || thinking != "" && c.FinishReason == "":
 		return nil, fault.New(fault.Malformed, "infer.http", name, "the engine answered with content null (finish_reason %q)", c.FinishReason)
 	}
-	res := a.Usage.V.into(&Response{Text: m.Content.Text, FinishReason: string(c.FinishReason), Model: cmp.Or(a.Model.V, r.Model)})
+	res := a.Usage.V.into(&Response{Text: answer, Reasoning: thinking, FinishReason: string(c.FinishReason), Model: cmp.Or(a.Model.V, r.Model)})
 	warn(r, res) // by what the engine counted
 	boundUsage(r, res, len(body), 1)
 	return res, nil

@@ -51,9 +51,19 @@ func Parse(text []byte) (any, error) {
 	return doc, numbers(doc)
 }
 
+// Option changes how Compile reads a schema.
+type Option uint8
+
+// AssertFormats checks the keyword "format", such as date or email, in every draft of JSON Schema.
+// Unknown formats allow any text.
+const AssertFormats Option = 1
+
 // Compile makes a schema of what Parse read.
-func Compile(doc any) (*Schema, error) {
+func Compile(doc any, options ...Option) (*Schema, error) {
 	c := jsonschema.NewCompiler()
+	if slices.Contains(options, AssertFormats) {
+		c.AssertFormat()
+	}
 	c.UseLoader(noLoader{})
 	all := &patterns{left: patternsMax}
 	c.UseRegexpEngine(all.compile)

@@ -45,7 +45,7 @@ func badFormat(format string, args ...any) error {
 }
 
 // CompileFormat parses raw and compiles its schema, which is nil for the formats without one.
-func CompileFormat(raw json.RawMessage) (Format, *schema.Schema, error) {
+func CompileFormat(raw json.RawMessage, options ...schema.Option) (Format, *schema.Schema, error) {
 	f, err := parseFormat(raw)
 	if err != nil || f.Type != "json_schema" {
 		return f, nil, err
@@ -60,7 +60,7 @@ func CompileFormat(raw json.RawMessage) (Format, *schema.Schema, error) {
 	if n := expanded(doc, doc, map[string]int{}, 0); n > schemaExpandMax {
 		return f, nil, badFormat("json_schema.schema has more than %d subschemas including its $refs: use a simpler schema", schemaExpandMax)
 	}
-	s, err := schema.Compile(doc)
+	s, err := schema.Compile(doc, options...)
 	if err != nil {
 		return f, nil, badFormat("json_schema.schema is not a valid JSON schema: %w", schema.Words(err))
 	}

@@ -19,9 +19,6 @@ const (
 	Empty    Incomplete = "empty"    // the model wrote nothing but white space or thinking
 )
 
-// FilteredWarning is the warning of an answer that a content filter ended.
-const FilteredWarning = "the engine's content filter ended the answer early"
-
 // warningsMax bounds the different warnings that a task shows: a map can have one for each part.
 const warningsMax = 16
 
@@ -68,8 +65,7 @@ func (r *Record) Warning() string {
 	switch r.Incomplete() {
 	case CutOff:
 		all = append(all, "the answer was cut off at the length limit: raise max_tokens, or use a longer context")
-	case Filtered:
-		all = append(all, FilteredWarning)
+	case Filtered: // the answer has its own warning
 	case Empty:
 		all = append(all, "the answer is empty")
 	}
