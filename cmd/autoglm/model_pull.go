@@ -167,6 +167,8 @@ func (p *pullProgress) update(now hub.Progress) {
 		switch {
 		case now.Stage == hub.Waiting && !p.app.JSON():
 			fmt.Fprintf(p.app.Err, "waiting for another process that pulls %s\n", p.reference)
+		case now.Stage == hub.Quantizing && !p.app.JSON():
+			fmt.Fprintf(p.app.Err, "%s %s\n", now.Stage, p.reference)
 		case now.Total >= shownBytesMin:
 			p.bar = p.app.NewProgress(fmt.Sprintf("%s %s (MiB)", now.Stage, p.reference), now.Total>>20)
 		}

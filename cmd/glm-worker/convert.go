@@ -22,12 +22,13 @@ import (
 // convertReport is one line of JSON on the standard output of "glm-worker convert". Package hub
 // reads these lines.
 type convertReport struct {
-	Quant  string `json:"quant,omitempty"` // the quantisation of the result, in the first line
-	Done   int64  `json:"done,omitempty"`  // bytes of weights that are converted
-	Total  int64  `json:"total,omitempty"`
-	Error  string `json:"error,omitempty"`
-	Kind   string `json:"kind,omitempty"` // of the error
-	Remedy string `json:"remedy,omitempty"`
+	Quant      string `json:"quant,omitempty"` // the quantisation of the result, in the first line
+	Done       int64  `json:"done,omitempty"`  // bytes of weights that are converted
+	Total      int64  `json:"total,omitempty"`
+	Quantizing bool   `json:"quantizing,omitempty"` // llama.cpp has begun to quantise the converted weights
+	Error      string `json:"error,omitempty"`
+	Kind       string `json:"kind,omitempty"` // of the error
+	Remedy     string `json:"remedy,omitempty"`
 }
 
 // runConvert is the subcommand "glm-worker convert". It returns the exit code.
@@ -102,7 +103,7 @@ func convertFolder(from, to, quant string, report func(convertReport)) (err erro
 	case "Q8_0":
 		err = model.Write(out, convert.Q8, progress)
 	default:
-		err = writeThroughF16(model, to, fileType, progress)
+		err = writeThroughF16(model, to, fileType, report)
 	}
 	if err != nil {
 		return err
@@ -115,16 +116,21 @@ func convertFolder(from, to, quant string, report func(convertReport)) (err erro
 }
 
 // writeThroughF16 lets llama.cpp quantise a temporary F16 file.
-func writeThroughF16(model *convert.Model, to string, fileType int, progress func(done, total int64)) error {
+func writeThroughF16(model *convert.Model, to string, fileType int, report func(convertReport)) error {
 	temporary, err := os.OpenFile(to+".f16", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(temporary.Name())
-	if err := errors.Join(model.Write(temporary, convert.F16, progress), temporary.Close()); err != nil {
+	if err := errors.Join(model.Write(temporary, convert.F16, reportEachPercent(report)), temporary.Close()); err != nil {
 		return err
 	}
-	return llama.Quantize(temporary.Name(), to, fileType)
+	report(convertReport{Quantizing: true})
+	if err := llama.Quantize(temporary.Name(), to, fileType); err != nil {
+		return fault.New(fault.Unknown, "convert", "", "llama.cpp cannot quantise the model: %w", err).
+			WithRemedy("check the free disk space, or use Q8_0")
+	}
+	return nil
 }
 
 // reportEachPercent returns a function that several goroutines may call.

@@ -18,6 +18,7 @@ import (
 type workerReport struct {
 	Quant               string
 	Done, Total         int64
+	Quantizing          bool
 	Error, Kind, Remedy string
 }
 
@@ -71,6 +72,8 @@ func (p *pull) runWorker(ctx context.Context, from, to string) (quant string, er
 			refusal = r
 		case r.Quant != "":
 			quant = r.Quant
+		case r.Quantizing:
+			p.report(Quantizing, 0, 0)
 		default:
 			p.report(Converting, r.Done, r.Total)
 		}
@@ -82,6 +85,7 @@ func (p *pull) runWorker(ctx context.Context, from, to string) (quant string, er
 	case fault.KindNamed(refusal.Kind) == fault.NoSpace:
 		return "", p.diskFull()
 	case refusal.Error != "":
+		p.unusable = slices.Contains([]fault.Kind{fault.Refused, fault.Corrupt}, fault.KindNamed(refusal.Kind))
 		return "", failure(fault.KindNamed(refusal.Kind), p.ref, "%s", refusal.Error).WithRemedy("%s", refusal.Remedy)
 	case err != nil || !quantSuffix.MatchString("model:"+quant):
 		return "", failure(fault.Unknown, p.ref, "%s did not convert the model (%s): %q", worker, cmd.ProcessState, bytes.TrimSpace(log)).

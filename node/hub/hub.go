@@ -53,6 +53,7 @@ const (
 	Verifying   Stage = "verifying" // a file that is already on this machine
 	Downloading Stage = "downloading"
 	Converting  Stage = "converting"
+	Quantizing  Stage = "quantising" // to another type than Q8_0; llama.cpp reports no progress
 )
 
 // Progress tells how far a stage has come. A pull may enter a stage more than once.

@@ -26,6 +26,8 @@ type pull struct {
 	cache   cache
 	client  *client
 	listing listing
+
+	unusable bool // the files arrived intact and were refused, so another try would end in the same way
 }
 
 func (p *pull) run(ctx context.Context) (manifest, error) {
@@ -46,8 +48,7 @@ func (p *pull) run(ctx context.Context) (manifest, error) {
 	} else {
 		m, err = p.pullSafetensors(ctx, s, dir)
 	}
-	final := []fault.Kind{fault.Refused, fault.Invalid} // another try would end in the same way
-	if err == nil || folderBytes(work) == 0 || slices.Contains(final, fault.KindOf(err)) {
+	if worthResuming := !p.unusable && folderBytes(work) > totalBytes(s.metadata); err == nil || !worthResuming {
 		_ = os.RemoveAll(work) // what remains is shown by List, and removed by Remove
 	}
 	return m, err
@@ -110,6 +111,7 @@ func (p *pull) pullGGUF(ctx context.Context, s selection, dir string) (manifest,
 	}
 	for _, f := range s.gguf {
 		if err := checkGGUF(filepath.Join(dir, f.path)); err != nil {
+			p.unusable = true
 			return manifest{}, failure(fault.Refused, p.ref, "%s cannot be used: %s", f.path, err.Error()).
 				WithRemedy("name another quantisation or repository")
 		}
@@ -181,6 +183,9 @@ func (p *pull) existing(variant string) (manifest, bool) {
 }
 
 func (p *pull) addSelector(m manifest) (manifest, error) {
+	if slices.Contains(m.Selectors, p.ref.selector()) {
+		return m, nil
+	}
 	m.Selectors = append(m.Selectors, p.ref.selector())
 	return m, m.write(m.dir)
 }

@@ -38,6 +38,7 @@ var families = map[string]family{
 type config struct {
 	Architectures  []string       `json:"architectures"`
 	Activation     string         `json:"hidden_act"`
+	AttentionBias  bool           `json:"attention_bias"`
 	HeadDim        uint32         `json:"head_dim"`
 	VocabSize      uint32         `json:"vocab_size"`
 	Positions      string         `json:"position_embedding_type"`
@@ -75,6 +76,8 @@ func readConfig(files fstest.MapFS) (config, error) {
 		return c, unsupported("the weights are already quantised in a format that cannot be converted")
 	case c.Activation != "" && c.Activation != c.family.activation:
 		return c, unsupported("the activation %q cannot be converted", c.Activation)
+	case c.AttentionBias && c.family.architecture == "llama": // Ollama's code reorders the weights, but not their biases
+		return c, unsupported("attention_bias cannot be converted for this architecture")
 	case c.family.embeds && c.Positions != "" && c.Positions != "absolute":
 		return c, unsupported("position embeddings of the type %q cannot be converted", c.Positions)
 	case scaling != "default" && !slices.Contains(c.family.ropeScalings, scaling):

@@ -42,8 +42,9 @@ type tokenizer struct {
 		AddBOS         *bool `json:"add_bos_token"`
 		AddPrefixSpace *bool `json:"add_prefix_space"`
 	}
-	bos, eos tokenIDs // of generation_config.json, or else of config.json
-	template string   // chat_template.jinja
+	bos, eos  tokenIDs // of generation_config.json, or else of config.json
+	template  string   // chat_template.jinja
+	wordPiece bool
 }
 
 // step is a pre-tokenizer or a post-processor of tokenizer.json.
@@ -69,7 +70,7 @@ func (ids *tokenIDs) UnmarshalJSON(data []byte) error {
 
 // readTokenizer refuses a tokenizer that llama.cpp would apply differently than the original.
 func readTokenizer(files fstest.MapFS, f family) (*tokenizer, error) {
-	t := &tokenizer{}
+	t := &tokenizer{wordPiece: f.embeds}
 	if err := cmp.Or(decodeJSON(files, "tokenizer.json", t), decodeJSON(files, "tokenizer_config.json", &t.settings)); err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func readTokenizer(files fstest.MapFS, f family) (*tokenizer, error) {
 // correctVocabulary sets the pre-tokenizer, the template, and the types of added tokens.
 func (t *tokenizer) correctVocabulary(v *ollama.Tokenizer) error {
 	v.Template = cmp.Or(t.template, v.Template)
-	if v.Model == "gpt2" && v.Pre == "default" && t.Pre.Type != "BertPreTokenizer" {
+	if v.Model == "gpt2" && v.Pre == "default" && !t.wordPiece {
 		if v.Pre = preTokenizers[t.Pre.String()]; v.Pre == "" {
 			return unsupported("the pre-tokenizer %q of tokenizer.json cannot be converted", t.Pre)
 		}
@@ -134,14 +135,14 @@ func (t *tokenizer) correctVocabulary(v *ollama.Tokenizer) error {
 // correctMetadata sets the tokens that begin a text and those that end an answer.
 func (t *tokenizer) correctMetadata(kv ollama.KV, v *ollama.Tokenizer) {
 	const prefix = "tokenizer.ggml."
-	if kv[prefix+"model"] == "bert" { // llama.cpp knows the CLS token as BOS
+	if t.wordPiece { // llama.cpp knows the CLS token as BOS
 		kv[prefix+"add_bos_token"] = true
 		if cls, ok := kv[prefix+"cls_token_id"]; ok {
 			kv[prefix+"bos_token_id"] = cls
 		}
 		return
 	}
-	kv[prefix+"add_bos_token"] = t.Post.addsBOS()
+	kv[prefix+"add_bos_token"] = t.Post.addsBOS() || t.settings.AddBOS != nil && *t.settings.AddBOS
 	if v.Model == "llama" { // SentencePiece
 		kv[prefix+"add_bos_token"] = t.settings.AddBOS == nil || *t.settings.AddBOS
 		kv[prefix+"add_space_prefix"] = t.settings.AddPrefixSpace == nil || *t.settings.AddPrefixSpace
