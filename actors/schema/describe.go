@@ -208,7 +208,7 @@ func (d *describer) fields(s *object) (lines []string) {
 func (d *describer) list(s *object) description {
 	out := description{phrase: "a list"}
 	if length := rangePhrase(s, "minItems", "maxItems"); length != "" {
-		out.phrase += " of " + length + " items"
+		out.phrase += " (length " + length + ")"
 	}
 	if s.values["uniqueItems"] == true {
 		out.phrase += " without duplicates"
@@ -282,7 +282,7 @@ func scalarPhrase(typeName string, s *object) string {
 			phrase = cmp.Or(formatPhrases[format], "text in the format "+shorten(format, noteMax))
 		}
 		if length := rangePhrase(s, "minLength", "maxLength"); length != "" {
-			phrase += " of " + length + " characters"
+			phrase += " (length " + length + ")"
 		}
 		if pattern := s.text("pattern"); pattern != "" && len(pattern) <= noteMax {
 			phrase += " that matches the regular expression " + pattern

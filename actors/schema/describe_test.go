@@ -21,7 +21,7 @@ Answer only with a JSON object. A ticket. The fields are:
 - "topic": one of "billing", "R&D". What it is about.
 - "stars": a whole number (1 to 5).
 - "due" (optional): a date as YYYY-MM-DD or null.
-- "code" (optional): text of at most 3 characters that matches the regular expression ^[A-Z]+$.
+- "code" (optional): text (length at most 3) that matches the regular expression ^[A-Z]+$.
 - "open" (optional): true or false.`},
 		"references and lists": {`{"type":"object","required":["lines","payer"],"properties":{
 			"lines":{"type":"array","minItems":1,"items":{"$ref":"#/$defs/line"}},
@@ -29,7 +29,7 @@ Answer only with a JSON object. A ticket. The fields are:
 			"$defs":{"kind":{"enum":["firm","person"]},
 			"line":{"type":"object","required":["price"],"properties":{"price":{"type":"number","exclusiveMinimum":0}}}}}`, `
 Answer only with a JSON object. The fields are:
-- "lines": a list of at least 1 items in which each item is an object.
+- "lines": a list (length at least 1) in which each item is an object.
   - "price": a number (more than 0).
 - "payer": one of "firm", "person" or null. Who pays.`},
 		"alternatives": {`{"oneOf":[{"properties":{"cat":{"const":true}},"required":["cat"]},{"const":"none","description":"No animal."}]}`, `

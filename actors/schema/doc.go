@@ -7,4 +7,7 @@
 // The library's own walk cannot be stopped, takes 2^depth steps where two branches go into the same property, and keeps an error for each: an answer of
 // some hundred bytes took a node with it. So this package walks, and the library, which knows the keywords, sees one value at a time. What is met twice is
 // looked at once, so that schemas of expressions and trees, which branch like that, are still checked in no time.
+//
+// The package also reads a schema for requests: Describe tells it to a model, and StrictHolds checks
+// the rules of OpenAI's strict mode.
 package schema

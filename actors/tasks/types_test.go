@@ -28,8 +28,9 @@ func full(t testing.TB) task.Record {
 	spec := &task.Spec{ID: "t", Prompt: "say <\"x\">", System: "s", Steps: append(task.Texts("and", "then"), everyStep()), Repair: new(3), Model: "m", MaxTokens: 9, Temperature: &half, TopP: &half, Seed: &seed,
 		Stop: []string{"."}, Format: json.RawMessage(`{"type":"json_object"}`), DataURL: "http://d", CallbackURL: "http://c", Priority: &prio,
 		Timeout: task.Duration(time.Minute), Deadline: &at, NotBefore: &at, Retry: &task.Retry{Attempts: 3, BackoffMin: task.Duration(time.Second), BackoffMax: task.Duration(time.Minute)},
-		Metadata: map[string]string{"k": "v"}, RetryOf: "t0", Endpoint: task.EndpointEmbeddings, Request: json.RawMessage(`{"model":"<m>"}`)}
-	answer := task.Answer{Text: "a", Status: 200, Body: json.RawMessage(`{"x":"<&>"}`), FinishReason: "stop", Model: "m", PromptTokens: 1, OutputTokens: 2, StartedAt: at, EndedAt: at.Add(time.Second), DataSHA256: "aa", DataBytes: 4, Part: &task.Part{Level: 1, Index: 2, Of: 3}}
+		Metadata: map[string]string{"k": "v"}, RetryOf: "t0", Endpoint: task.EndpointEmbeddings, Request: json.RawMessage(`{"model":"<m>"}`),
+		ReasoningEffort: "low", Params: map[string]json.RawMessage{"user": json.RawMessage(`"<u>"`)}}
+	answer := task.Answer{Text: "a", Reasoning: "<r>", Status: 200, Body: json.RawMessage(`{"x":"<&>"}`), FinishReason: "stop", Model: "m", PromptTokens: 1, OutputTokens: 2, StartedAt: at, EndedAt: at.Add(time.Second), DataSHA256: "aa", DataBytes: 4, Part: &task.Part{Level: 1, Index: 2, Of: 3}}
 	failure := &task.Failure{Kind: "timeout", Message: "m", Remedy: "r", Status: 429, Body: json.RawMessage(`{"e":1}`), Answer: "{", PromptTokens: 4, OutputTokens: 5}
 	r := task.Record{State: task.Running, Version: 9, Spec: spec, Model: "m", Trace: traceparent, TraceState: "a=1", Baggage: "b=2", Line: &task.Line{Batch: "b", Number: 7, CustomID: "c", Model: "m"}, CreatedAt: at, UpdatedAt: at, Attempt: 4, Tries: 2, Moves: 1, Refusals: 2, Bounded: 1, Crashes: 1, Keeps: true, Epoch: 6, Boot: "boot", Lease: at, NotBefore: at, AtOnce: true, Fair: true, Dated: true,
 		Answers: []task.Answer{answer}, Lost: task.Tokens{Prompt: 3, Output: 4}, Error: failure, EndedAt: at, Repairs: 1, Repair: &task.Repair{Text: "<a>", Error: "e"}, Callback: task.CallbackWaiting, CallbackTries: 2, CallbackNext: at, CallbackReason: failure, Kept: 8, RetriedAs: "t2",
@@ -58,7 +59,9 @@ func everyStep() task.TaskStep {
 		HTTP:   &task.HTTPTool{Method: "POST", URL: "http://h/<{{.prompt}}>", Headers: map[string]string{"X-Y": "<\"z\">"}, Body: json.RawMessage(`{"a":"<b>"}`), Timeout: task.Duration(time.Minute + 1), RetryOn: []int{404, 409}},
 		Wasm:   &task.WasmTool{Module: "<w>", Function: "<f>", Input: json.RawMessage(`"<i>"`), Timeout: task.Duration(time.Minute + 1), MemoryMB: 1 << 40},
 		Map:    &task.Map{Over: "data", Split: task.Split{By: "lines", Size: 1 << 40, Overlap: 1 << 39}, Prompt: "\\{{.part}}", Format: json.RawMessage(`{"type":"text"}`), Model: "<m>"},
-		Reduce: &task.Reduce{Prompt: "{{join .parts \"\\n\"}}", Size: 1 << 40}}
+		Reduce: &task.Reduce{Prompt: "{{join .parts \"\\n\"}}", Size: 1 << 40},
+
+		ReasoningEffort: "none", Params: map[string]json.RawMessage{"top_k": json.RawMessage(`20`)}}
 }
 
 // TestMessagesTravel: the same Go value comes back, in the same form.
@@ -215,7 +218,7 @@ func TestSizesBoundTheirJSON(t *testing.T) {
 	require.LessOrEqual(t, encoded(&task.Record{State: task.Running}), (&task.Record{}).SizeMax())
 	for _, text := range []string{"plain", "<html>&", "\"\\\"", "\x00\x01\n", "\x7f", "日本語", "\u2028\u2029", "\xff\xfe", "\ufffd", "a\xe6\x97b"} {
 		r := task.Record{State: task.Running, Spec: &task.Spec{Prompt: strings.Repeat(text, 10_000), Steps: task.Texts(text), Metadata: map[string]string{text: text}},
-			Answers: []task.Answer{{Text: strings.Repeat(text, 10_000)}}}
+			Answers: []task.Answer{{Text: strings.Repeat(text, 10_000), Reasoning: strings.Repeat(text, 10_000)}}}
 		got := encoded(&r)
 		require.LessOrEqual(t, got, r.SizeMax(), "%q", text)
 		if !strings.Contains(text, "\x7f") && !strings.Contains(text, "\n") {

@@ -55,6 +55,9 @@ func showTask(app *cli.App, t *wire.Task, answer bool, why string) error {
 	case app.JSON():
 		err = app.PrintJSON(t)
 	case answer && t.State == task.Completed:
+		if t.Warning != "" {
+			fmt.Fprintln(app.Err, "autoglm: warning:", t.Warning)
+		}
 		_, err = fmt.Fprintln(app.Out, t.Answer)
 	case answer && !t.State.Final():
 		return &cli.TasksError{Text: fmt.Sprintf("task %s is %v: it has no answer yet", t.ID, t.State)}
@@ -143,6 +146,7 @@ func writeTask(app *cli.App, t *wire.Task, why string) error {
 	row("retry of", t.RetryOf)
 	row("retried as", t.RetriedAs)
 	row("prompt", cli.Cut(t.Prompt, 200))
+	row("reasoning", cli.Cut(t.Reasoning, 200))
 	if t.Error != nil {
 		row("error", t.Error.Message)
 		row("answered", t.Error.Answer)
