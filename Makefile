@@ -16,7 +16,7 @@ help: ## this list
 
 build: bin/autoglm bin/glm-worker ## bin/autoglm and bin/glm-worker; the first build takes minutes
 
-bin/autoglm: $(GO_SOURCES) $(wildcard cmd/autoglm/demo/*.jsonl) $(shell find node/web/assets -type f) cmd/glm-worker/model/tinyglm.gguf
+bin/autoglm: $(GO_SOURCES) $(wildcard cmd/autoglm/demo/*.jsonl) $(shell find node/web/assets -type f) $(wildcard $(addprefix cmd/glm-worker/model/,*.go *.gguf *.txt))
 	@echo "autoglm: building; the first time compiles its dependencies, about a minute"
 	@mkdir -p bin
 	@go build -p $(JOBS) -ldflags '-s -w -X main.version=$(VERSION)' -o $@ ./cmd/autoglm

@@ -10,6 +10,7 @@ import unittest
 from decimal import Decimal
 
 import jobs
+import make_instructions
 import make_lists
 from make_demo import draw
 
@@ -65,6 +66,15 @@ class Generator(unittest.TestCase):
         with open(make_lists.PATH, encoding="utf-8") as f:
             self.assertEqual(f.read(), make_lists.text(), "lists.json is not of this generator: run make_lists.py")
         self.assertEqual(jobs.listed("country")["Country code of Chad"], "TD")
+
+    def test_the_instructions_match_every_prompt(self):
+        with open(make_instructions.PATH, encoding="utf-8") as f:
+            self.assertEqual(f.read(), make_instructions.text(), "instructions.txt is outdated: run make_instructions.py")
+        known = re.compile("^(?:Task: )?(?:" + "|".join(make_instructions.text().splitlines()) + ")", re.I | re.M)
+        r = random.Random(5)
+        for job in jobs.JOBS:
+            for _ in range(500):
+                self.assertRegex(jobs.make(r, job)[0], known)
 
     def test_country_and_currency_codes_are_not_ambiguous(self):
         for table in (jobs.COUNTRIES, jobs.CURRENCIES):
