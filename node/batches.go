@@ -30,8 +30,13 @@ func (n *Node) openBulk() error {
 		Ended:   func(status string) { n.meter.BulkEnded.WithLabelValues(status).Inc() },
 		Admit:   n.poster.Admit,
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
-		Tables:  func() error { return member.VersionGate(n.svc.members(), member.KnowsTables, "a table in a batch") },
-		Now:     n.now, Log: n.log,
+		Tables: func(t *batches.Table) error {
+			if !t.Empty() {
+				return member.VersionGate(n.svc.members(), member.KnowsParams, "a table with parameters such as max_tokens")
+			}
+			return member.VersionGate(n.svc.members(), member.KnowsTables, "a table in a batch")
+		},
+		Now: n.now, Log: n.log,
 	})
 	n.files.Outputs(n.batches)
 	return nil

@@ -93,7 +93,7 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 		}
 	}
 	if h.Table != nil && b.o.Tables != nil {
-		if err := b.o.Tables(); err != nil {
+		if err := b.o.Tables(h.Table); err != nil {
 			return State{}, err
 		}
 	}

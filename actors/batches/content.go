@@ -101,7 +101,7 @@ type answered struct {
 	t       *openTable
 	head    cellsHead
 	batches []string     // this one, and those that it retries
-	lost    bool         // one of them was deleted
+	notes   enrich.Notes // that the retried batches need
 	cells   *cellsReader // nil: nothing is asked yet
 	kept    answers
 }
@@ -115,11 +115,13 @@ func (x *answered) openCells() (err error) {
 	for _, older := range x.head.Batches {
 		older = tenant.Beside(x.batches[0], older)
 		x.batches = append(x.batches, older)
-		if _, err := x.b.Get(x.ctx, older); fault.KindOf(err) == fault.NotFound {
-			x.lost = true
-		} else if err != nil {
+		s, err := x.b.Get(x.ctx, older)
+		deleted := fault.KindOf(err) == fault.NotFound
+		if err != nil && !deleted {
 			return errors.Join(err, x.close())
 		}
+		x.notes.Errors = x.notes.Errors || deleted || s.Incomplete > 0
+		x.notes.Warnings = x.notes.Warnings || s.Warned > 0
 	}
 	return nil
 }
@@ -165,7 +167,8 @@ func (x *answered) write(w io.Writer, format string) error {
 		}
 	}
 	_, _, failed := x.s.Counts()
-	out, err := x.q.NewWriter(w, format, x.t.Source, columns, failed > 0 || x.head.Refused > 0 || x.lost, sheet.WriterOptions{Mark: mark})
+	notes := enrich.Notes{Errors: x.notes.Errors || failed+x.s.Incomplete+x.head.Refused > 0, Warnings: x.notes.Warnings || x.s.Warned > 0}
+	out, err := x.q.NewWriter(w, format, x.t.Source, columns, notes, sheet.WriterOptions{Mark: mark})
 	if err != nil {
 		return err
 	}
@@ -273,9 +276,9 @@ func (x *answered) load(cells []cell) (map[cell]enrich.Answer, error) {
 func answerOf(r *task.Record, ended bool) enrich.Answer {
 	switch {
 	case r.State == task.Completed:
-		return enrich.Answer{Text: r.Text(), Answered: true}
+		return enrich.AnswerOf(r.Text(), r.Warning(), r.Incomplete() == "")
 	case r.State.Final() && r.Error != nil:
-		return enrich.Answer{Failure: r.Error.Message}
+		return enrich.Answer{Failure: r.Error.Text()}
 	case r.State.Final():
 		return enrich.Answer{Failure: r.State.String()}
 	case ended:
@@ -328,7 +331,7 @@ func (a *answers) put(c cell, v enrich.Answer) {
 		a.young, a.old, a.size = map[cell]enrich.Answer{}, a.young, 0
 	}
 	a.young[c] = v
-	a.size += 100 + len(v.Text) + len(v.Failure) // with the map's own
+	a.size += 100 + len(v.Text) + len(v.Failure) + len(v.Warning) // with the map's own
 }
 
 // flat gives the results of a batch without a table.

@@ -155,6 +155,12 @@ func (t *Tally) one(r tasks.LineRow) {
 		t.Completed++
 		t.OutputBytes += int64(r.Size)
 	}
+	if r.Incomplete {
+		t.Incomplete++
+	}
+	if r.Warned {
+		t.Warned++
+	}
 	t.PromptTokens += int64(r.PromptTokens)
 	t.OutputTokens += int64(r.OutputTokens)
 	t.Cost += int64(r.Cost)
@@ -163,6 +169,8 @@ func (t *Tally) one(r tasks.LineRow) {
 func (t *Tally) add(o Tally) {
 	t.Completed += o.Completed
 	t.Failed += o.Failed
+	t.Incomplete += o.Incomplete
+	t.Warned += o.Warned
 	t.OutputBytes += o.OutputBytes
 	t.ErrorBytes += o.ErrorBytes
 	t.PromptTokens += o.PromptTokens

@@ -67,7 +67,7 @@ type Options struct {
 	Now        func() time.Time
 	Log        *slog.Logger
 
-	Tables func() error // refuses tables while not all nodes know them; nil: they do
+	Tables func(*Table) error // refuses a table while not all nodes know its fields; nil: they do
 
 	books chan struct{} // full: as many workbooks are in memory as may be
 	tuned *atomic.Pointer[tuning]

@@ -31,6 +31,8 @@ type Mark struct {
 type Tally struct {
 	Completed    uint64 `json:"completed,omitempty"`
 	Failed       uint64 `json:"failed,omitempty"`
+	Incomplete   uint64 `json:"incomplete,omitempty"`   // of Completed
+	Warned       uint64 `json:"warned,omitempty"`       // of Completed, and not Incomplete
 	OutputBytes  int64  `json:"output_bytes,omitempty"` // rendered
 	ErrorBytes   int64  `json:"error_bytes,omitempty"`
 	PromptTokens int64  `json:"prompt_tokens,omitempty"`

@@ -24,6 +24,7 @@ type Table struct {
 	Rows      int        `json:"rows,omitempty" required:"false" minimum:"0" doc:"Ask only about the first rows that have a question, as a preview. 0: all."`
 	Sheet     string     `json:"sheet,omitempty" required:"false" doc:"Sheet of a workbook. Default: the first one."`
 	Encoding  string     `json:"encoding,omitempty" required:"false" doc:"Character set of a text file, like gb18030. Default: it is detected."`
+	enrich.Parameters
 }
 
 // Question is asked about each row. Its answer fills one column, or those of Columns or Schema.
@@ -60,7 +61,7 @@ func (t *Table) questions() (*enrich.Questions, error) {
 		return nil, bad("table.rows", "is %d: use 0 for all rows, or a positive number", t.Rows)
 	}
 	at := func(ask int, field string) string { return fmt.Sprintf("table.questions[%d].%s", ask, field) }
-	q := &enrich.Questions{Model: t.Model, System: t.System, Key: at}
+	q := &enrich.Questions{Model: t.Model, System: t.System, Parameters: t.Parameters, Key: at}
 	var names []string
 	for i, x := range t.Questions {
 		a := enrich.Ask{Question: x.Question}

@@ -1,6 +1,7 @@
 package enrich
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ type Questions struct {
 	Asks   []Ask
 	Model  string // "": the default
 	System string // message of each question
+	Parameters
 
 	Key func(ask int, field string) string `json:"-"` // names the question, columns or schema of an Ask in errors; nil: as it is
 }
@@ -52,6 +54,18 @@ func (q *Questions) Names() (names []string, err error) {
 	return names, err
 }
 
+// Warnings returns a warning for each question that names no column.
+func (q *Questions) Warnings() (warnings []string) {
+	all, _ := q.templates() // Names reports the error.
+	for i, t := range all {
+		if len(t.Names) == 0 {
+			warnings = append(warnings, fmt.Sprintf("the question %.100q names no column, so all rows get the same answer: "+
+				"write a column in single braces, like {Name}", q.Asks[i].Question))
+		}
+	}
+	return warnings
+}
+
 // Added returns all columns that are filled.
 func (q *Questions) Added() (all []sheet.Added) {
 	for _, a := range q.Asks {
@@ -62,7 +76,7 @@ func (q *Questions) Added() (all []sheet.Added) {
 
 // Spec is the task that asks a question.
 func (q *Questions) Spec(ask int, question string) *task.Spec {
-	s := &task.Spec{Prompt: question, System: q.System, Model: q.Model}
+	s := q.Apply(&task.Spec{Prompt: question, System: q.System, Model: q.Model})
 	if schema := q.Asks[ask].Schema; schema != nil {
 		s.Format = json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(schema) + `}}`)
 	}
@@ -135,6 +149,19 @@ type Answer struct {
 	Text     string
 	Answered bool
 	Failure  string // why there is no answer
+	Warning  string // about Text
+}
+
+// AnswerOf returns the Answer of a completed task. A text that is cut off or empty is a failure,
+// because a cell must not look complete when it is not.
+func AnswerOf(text, warning string, complete bool) Answer {
+	switch {
+	case strings.TrimSpace(text) == "":
+		return Answer{Failure: cmp.Or(warning, "the answer is empty")}
+	case !complete:
+		return Answer{Failure: fmt.Sprintf("%s; the answer began with %.100q", cmp.Or(warning, "the answer was cut off"), text)}
+	}
+	return Answer{Text: text, Answered: true, Warning: warning}
 }
 
 // Failure is a cell without an answer.
@@ -170,40 +197,63 @@ func (q *Questions) Values(columns []string, row sheet.Row, answers []Answer) (v
 	return values, failures
 }
 
-// ErrorsColumn is the column with the reasons of a row's failures.
-const ErrorsColumn = "errors"
+// Names of the columns with the reasons of a row's failures, and with the warnings of its answers.
+const (
+	ErrorsColumn   = "errors"
+	WarningsColumn = "warnings"
+)
+
+// Notes says whether a table gets the ErrorsColumn and the WarningsColumn.
+type Notes struct{ Errors, Warnings bool }
 
 // Writer writes the rows of a table with their answers.
 type Writer struct {
 	q      *Questions
 	source *sheet.Source
 	out    sheet.Writer
-	failed bool
+	notes  Notes
 }
 
-// NewWriter writes to w. columns are all that the rows of the source have. With failed, rows get a column with the reasons of missing answers.
-func (q *Questions) NewWriter(w io.Writer, format string, source *sheet.Source, columns []string, failed bool, o sheet.WriterOptions) (*Writer, error) {
+// NewWriter writes to w. columns are all that the rows of the source have.
+func (q *Questions) NewWriter(
+	w io.Writer, format string, source *sheet.Source, columns []string, notes Notes, o sheet.WriterOptions,
+) (*Writer, error) {
 	added := q.Added()
-	if failed {
-		name := ErrorsColumn
+	add := func(base string) {
+		name := base
 		for n := 2; slices.Contains(columns, name) || slices.ContainsFunc(added, func(a sheet.Added) bool { return a.Name == name }); n++ {
-			name = fmt.Sprint(ErrorsColumn, "_", n)
+			name = fmt.Sprint(base, "_", n)
 		}
 		added = append(added, sheet.Added{Name: name})
 	}
+	if notes.Errors {
+		add(ErrorsColumn)
+	}
+	if notes.Warnings {
+		add(WarningsColumn)
+	}
 	out, err := sheet.Create(w, format, source, columns, added, o)
-	return &Writer{q, source, out, failed}, err
+	return &Writer{q, source, out, notes}, err
 }
 
 // Write writes a row with an Answer for each Ask.
 func (w *Writer) Write(row sheet.Row, answers []Answer) error {
 	values, failures := w.q.Values(w.source.Columns(), row, answers)
-	if w.failed {
+	if w.notes.Errors {
 		reasons := make([]string, len(failures))
 		for i, f := range failures {
 			reasons[i] = f.Column + ": " + f.Reason
 		}
 		values = append(values, strings.Join(reasons, "; "))
+	}
+	if w.notes.Warnings {
+		var warnings []string
+		for i, a := range answers {
+			if a.Warning != "" {
+				warnings = append(warnings, w.q.Asks[i].Columns[0].Name+": "+a.Warning)
+			}
+		}
+		values = append(values, strings.Join(warnings, "; "))
 	}
 	return w.out.Write(row, values)
 }

@@ -90,6 +90,14 @@ type Failure struct {
 	OutputTokens int    `json:"completion_tokens,omitempty"`
 }
 
+// Text returns the message with the remedy.
+func (f *Failure) Text() string {
+	if f.Remedy == "" {
+		return f.Message
+	}
+	return f.Message + " (" + f.Remedy + ")"
+}
+
 // FailureOf keeps what the client of a task, a batch or a sink may see of err: ids as its tenant knows them, no steps of programs. The message is cut at 2,000 bytes.
 func FailureOf(id string, err error) *Failure {
 	msg := tenant.PlainOf(tenant.Of(id), fault.Plain(err))

@@ -71,6 +71,8 @@ func cutLine(key []byte, after int) (batch string, rest []byte, ok bool) {
 // LineRow is the value of a row in both indexes.
 type LineRow struct {
 	Failed       bool // it goes into the error file
+	Incomplete   bool // It is completed, but its answer is cut off or empty.
+	Warned       bool // It is completed with a complete answer that has a warning.
 	Size         int  // bytes of its rendered line, the newline among them
 	PromptTokens int
 	OutputTokens int
@@ -80,13 +82,24 @@ type LineRow struct {
 // CostUnit is what a cost of 1 is in a LineRow.
 const CostUnit = 1e9
 
-const lineFailed = 1 // bit of a row's first byte
+// Bits of a row's first byte.
+const (
+	lineFailed = 1 << iota
+	lineIncomplete
+	lineWarned
+)
 
 // Encode makes the row's value: a byte of flags, then numbers.
 func (r LineRow) Encode() []byte {
 	b := []byte{0}
 	if r.Failed {
-		b[0] = lineFailed
+		b[0] |= lineFailed
+	}
+	if r.Incomplete {
+		b[0] |= lineIncomplete
+	}
+	if r.Warned {
+		b[0] |= lineWarned
 	}
 	for _, n := range []int{r.Size, r.PromptTokens, r.OutputTokens} {
 		b = binary.AppendUvarint(b, uint64(max(0, n)))
@@ -102,7 +115,7 @@ func ParseLineRow(b []byte) (r LineRow, ok bool) {
 	if len(b) == 0 {
 		return r, false
 	}
-	r.Failed = b[0]&lineFailed != 0
+	r.Failed, r.Incomplete, r.Warned = b[0]&lineFailed != 0, b[0]&lineIncomplete != 0, b[0]&lineWarned != 0
 	b = b[1:]
 	for i, n := range []*int{&r.Size, &r.PromptTokens, &r.OutputTokens, &r.Cost} {
 		if i == 3 && len(b) == 0 { // it cost nothing, or an older program wrote it
@@ -120,6 +133,8 @@ func ParseLineRow(b []byte) (r LineRow, ok bool) {
 // lineRows are the rows that a task with a Line gets when it becomes final.
 func lineRows(r *task.Record, id string) []persistence.Index {
 	row := LineRow{Failed: r.State != task.Completed, Size: len(table.Escape(AppendLine(r, nil, id)))}
+	row.Incomplete = r.Incomplete() != ""
+	row.Warned = !row.Failed && !row.Incomplete && r.Warning() != ""
 	for _, a := range r.Answers {
 		row.PromptTokens += a.PromptTokens
 		row.OutputTokens += a.OutputTokens

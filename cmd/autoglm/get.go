@@ -59,6 +59,9 @@ func showTask(app *cli.App, t *wire.Task, answer bool, why string) error {
 			fmt.Fprintln(app.Err, "autoglm: warning:", t.Warning)
 		}
 		_, err = fmt.Fprintln(app.Out, t.Answer)
+		if t.Warning != "" {
+			fmt.Fprintln(app.Err, "autoglm: warning:", cli.OneLine(t.Warning))
+		}
 	case answer && !t.State.Final():
 		return &cli.TasksError{Text: fmt.Sprintf("task %s is %v: it has no answer yet", t.ID, t.State)}
 	case !answer:
@@ -76,10 +79,7 @@ func showTask(app *cli.App, t *wire.Task, answer bool, why string) error {
 func endedBadly(id string, state task.State, f *task.Failure) error {
 	text := fmt.Sprintf("task %s is %v", id, state)
 	if f != nil {
-		text += ": " + f.Message
-		if f.Remedy != "" {
-			text += " (" + f.Remedy + ")"
-		}
+		text += ": " + f.Text()
 	}
 	return &cli.TasksError{Text: text}
 }

@@ -31,7 +31,8 @@ type submitOptions struct {
 	prompt, id, system, model string
 	dataURL, callbackURL      string
 	priority                  *task.Priority // nil: not given
-	retry, tokens             int            // 0: not given
+	parameters                parameterFlags
+	retry                     int // 0: not given
 	timeout                   time.Duration
 	metadata                  []string
 	steps                     string // file
@@ -107,7 +108,7 @@ func newSubmit(app *cli.App) *cobra.Command {
 	f.StringVar(&o.callbackURL, "callback-url", "", "`URL` that receives a signed POST request when the task has ended")
 	priorityFlag(cmd, &o.priority, "(default normal)")
 	f.IntVar(&o.retry, "retry", 0, "maximum number of attempts, including the first (default: the node's setting)")
-	f.IntVar(&o.tokens, "max-tokens", 0, "maximum number of tokens of an answer")
+	o.parameters.add(cmd)
 	f.StringVar(&o.deadline, "deadline", "", "`time` by which the task must have ended, like 2026-01-02T15:04:05Z, or it fails; UTC if it has no time zone")
 	f.StringVar(&o.notBefore, "not-before", "", "earliest start `time`, in the format of --deadline")
 	f.DurationVar(&o.timeout, "timeout", 0, "time limit of one attempt (default: the node's setting)")
@@ -135,9 +136,17 @@ func (o *submitOptions) edit() (func(map[string]json.RawMessage), error) {
 	if o.priority != nil {
 		fields["priority"] = *o.priority
 	}
-	if o.tokens > 0 {
-		fields["max_tokens"] = o.tokens
+	p, err := o.parameters.read()
+	if err != nil {
+		return nil, err
 	}
+	if p.MaxTokens > 0 {
+		fields["max_tokens"] = p.MaxTokens
+	}
+	if p.Temperature != nil {
+		fields["temperature"] = *p.Temperature
+	}
+	set("reasoning_effort", p.ReasoningEffort)
 	if o.timeout > 0 {
 		fields["timeout"] = o.timeout.String()
 	}
@@ -152,7 +161,7 @@ func (o *submitOptions) edit() (func(map[string]json.RawMessage), error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(fields) == 0 && o.retry == 0 && len(meta) == 0 {
+	if len(fields) == 0 && o.retry == 0 && len(meta) == 0 && len(p.Params) == 0 {
 		return nil, nil
 	}
 	laid := map[string]json.RawMessage{}
@@ -171,18 +180,21 @@ func (o *submitOptions) edit() (func(map[string]json.RawMessage), error) {
 		for k, v := range meta {
 			merge(m, "metadata", map[string]any{k: v})
 		}
+		for k, v := range p.Params {
+			merge(m, "params", map[string]any{k: v})
+		}
 	}, nil
 }
 
 // merge lays values over the object in a field. A field that is no object stays for the
 // server to refuse.
 func merge(m map[string]json.RawMessage, field string, values map[string]any) {
-	obj := map[string]any{}
+	obj := map[string]json.RawMessage{} // Other values stay as they are, also integers above 2^53.
 	if raw, ok := m[field]; ok && string(raw) != "null" && json.Unmarshal(raw, &obj) != nil {
 		return
 	}
 	for k, v := range values {
-		obj[k] = v
+		obj[k], _ = json.Marshal(v) // Values of flags can always be encoded.
 	}
 	if b, err := json.Marshal(obj); err == nil {
 		m[field] = b
@@ -196,7 +208,12 @@ func (o *submitOptions) one(ctx context.Context, app *cli.App, c *client.Client)
 		return err
 	}
 	spec := &task.Spec{ID: o.id, Prompt: o.prompt, System: o.system, Model: o.model, DataURL: o.dataURL, CallbackURL: o.callbackURL,
-		MaxTokens: o.tokens, Timeout: task.Duration(o.timeout), Metadata: meta}
+		Timeout: task.Duration(o.timeout), Metadata: meta}
+	p, err := o.parameters.read()
+	if err != nil {
+		return err
+	}
+	p.Apply(spec)
 	if o.steps != "" {
 		if spec.Steps, err = stepsFlag(o.steps); err != nil {
 			return err

@@ -39,6 +39,8 @@ type waiter struct {
 	retries map[string]string // id of a retry by the id that was submitted
 	samples []string          // ids of waits, at most samplesShown
 	tally   tally
+
+	warnings cli.Warnings
 }
 
 // ended is a task that had ended before.
@@ -72,6 +74,7 @@ func (w *waiter) len() int { return w.waits.len() + len(w.had) }
 // collect returns once every task has ended and its result is written. from is a cursor from before the first one was submitted.
 func (w *waiter) collect(ctx context.Context, from string) (tally, error) {
 	w.bar = w.app.NewProgress("ended", int64(w.len()))
+	defer w.warnings.Print(w.app.Err)
 	defer w.bar.Done()
 	err := w.readEnded(ctx)
 	if err == nil && w.waits.len() > 0 {
@@ -151,6 +154,7 @@ func (w *waiter) write(r wire.Result, line int) error {
 		w.tally.cancelled++
 	}
 	w.bar.Add(1)
+	w.warnings.Add(r.Warning)
 	r.Cursor = "" // of a stream that holds other tasks too
 	b, err := json.Marshal(r)
 	if err != nil {

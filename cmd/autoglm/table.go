@@ -27,6 +27,7 @@ type tableFlags struct {
 	columns, schema      string
 	out, format, answers string
 	sample               int
+	parameters           parameterFlags
 	job                  tablerun.Job
 }
 
@@ -56,6 +57,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.StringVar(&f.job.Options.Encoding, "encoding", "", "`character set` of a text file, like gb18030 (default: it is detected)")
 	flags.StringVar(&f.answers, "answers", "", "`file` that keeps the answers (default: "+filepath.Join("autoglm", "answers.db")+" in the cache directory of the user)")
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
+	f.parameters.add(cmd)
 	priorityFlag(cmd, &f.job.Priority, "(default normal)")
 	cli.Complete(cmd, "format", sheet.Formats()...)
 	return cmd
@@ -118,6 +120,12 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	if err := f.questions(); err != nil {
 		return err
 	}
+	if f.job.Parameters, err = f.parameters.read(); err != nil {
+		return err
+	}
+	for _, warning := range f.job.Warnings() {
+		fmt.Fprintln(app.Err, "autoglm: warning:", warning)
+	}
 	if f.format != "" && !slices.Contains(sheet.Formats(), f.format) {
 		return cli.Usage("--format is %q: use %s", f.format, strings.Join(sheet.Formats(), ", "))
 	}
@@ -169,6 +177,9 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 		p.Add(n.Answered + n.Failed - shown)
 		shown = n.Answered + n.Failed
 	}
+	var warnings cli.Warnings
+	f.job.Warn = warnings.Add
+	defer warnings.Print(app.Err)
 	began := time.Now()
 	n, columns, err := f.job.Run(ctx, f.sample)
 	if p != nil {
@@ -188,7 +199,7 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	}
 	if app.JSON() && f.out != "" {
 		if err := app.PrintJSON(map[string]any{"file": f.out, "rows": n.Rows, "asked": n.Questions, "answered": n.Answered, "failed": n.Failed, "reused": n.Reused, "same": n.Same,
-			"prompt_tokens": n.PromptTokens, "completion_tokens": n.OutputTokens, "cost": n.Cost}); err != nil {
+			"warned": n.Warned, "prompt_tokens": n.PromptTokens, "completion_tokens": n.OutputTokens, "cost": n.Cost}); err != nil {
 			return err
 		}
 	} else {
@@ -225,12 +236,13 @@ func summaryOf(n tablerun.Count) string {
 
 // write writes the table; a file appears under its name when it is whole.
 func (f *tableFlags) write(app *cli.App, columns []string, n tablerun.Count) error {
+	notes := enrich.Notes{Errors: n.Failed > 0, Warnings: n.Warned > 0}
 	if f.out == "" {
-		return f.job.Write(app.Out, f.format, columns, n.Failed > 0, sheet.WriterOptions{})
+		return f.job.Write(app.Out, f.format, columns, notes, sheet.WriterOptions{})
 	}
 	mark := f.format == sheet.CSV && n.Wide // else Excel takes UTF-8 for another charset
 	return writeWhole(f.out, func(w io.Writer) error {
-		return f.job.Write(w, f.format, columns, n.Failed > 0, sheet.WriterOptions{Mark: mark})
+		return f.job.Write(w, f.format, columns, notes, sheet.WriterOptions{Mark: mark})
 	})
 }
 

@@ -122,6 +122,7 @@ type batchObject struct {
 	CallbackURL string         `json:"callback_url,omitempty"`
 	RetryOf     string         `json:"retry_of,omitempty"`
 	Table       *batches.Table `json:"table,omitempty"`
+	Warnings    uint64         `json:"warnings,omitempty" doc:"Number of completed lines whose answer has a warning, for example because it was cut off."`
 }
 
 type batchErrors struct {
@@ -181,7 +182,7 @@ func batchOf(id string, s batches.State) batchObject {
 	}
 	o.Counts.Total, o.Counts.Completed, o.Counts.Failed = s.Counts()
 	o.Usage.InputTokens, o.Usage.OutputTokens, o.Usage.TotalTokens = s.PromptTokens, s.OutputTokens, s.PromptTokens+s.OutputTokens
-	o.Usage.Cost = s.Spent()
+	o.Usage.Cost, o.Warnings = s.Spent(), s.Incomplete+s.Warned
 	if len(s.Errors) > 0 {
 		o.Errors = &batchErrors{Object: "list"}
 		for _, p := range s.Errors {

@@ -50,8 +50,11 @@ type Job struct {
 
 	Client   Client
 	Store    *Store
-	Progress func(Count)   // called from one goroutine; may be nil
-	Every    time.Duration // between two looks at the batch
+	Progress func(Count)          // called from one goroutine; may be nil
+	Every    time.Duration        // between two looks at the batch
+	Warn     func(warning string) // called for each answer with a warning; may be nil
+
+	warned bool // The Store has answers with warnings. Otherwise no cell needs to look for one.
 }
 
 // Count is how far a run is.
@@ -61,6 +64,7 @@ type Count struct {
 	Questions int // that are asked now
 	Answered  int // of them
 	Failed    int // of them
+	Warned    int // of Answered
 	Reused    int // cells with an answer of an earlier run
 	Same      int // cells with the question of another cell
 
@@ -177,7 +181,11 @@ func (j *Job) Left() (c Count, err error) {
 
 // id stands for the table and its questions.
 func (j *Job) id() string {
-	b, _ := json.Marshal([]any{j.Server, j.Name, j.Asks, j.Model, j.System, j.Fresh}) // texts encode
+	parts := []any{j.Server, j.Name, j.Asks, j.Model, j.System, j.Fresh}
+	if !j.Empty() { // A job without parameters has the id that earlier versions gave it.
+		parts = append(parts, j.Parameters)
+	}
+	b, _ := json.Marshal(parts) // texts encode
 	k := keyOf(b)
 	return hex.EncodeToString(k[:])
 }
@@ -280,11 +288,24 @@ func (j *Job) take(r *wire.Result, c *Count) error {
 		c.Failed++
 		reason := r.State.String()
 		if r.Error != nil {
-			reason = r.Error.Message
+			reason = r.Error.Text()
 		}
 		return j.Store.fail(k, reason)
 	}
-	c.Answered++
+	if j.Warn != nil && r.Warning != "" && c.Questions > 0 { // The questions of an earlier run are asked again.
+		j.Warn(r.Warning)
+	}
 	c.Wide = c.Wide || enrich.Wide(r.Answer)
-	return j.Store.keep(k, r.Answer)
+	a := enrich.AnswerOf(r.Answer, r.Warning, r.Complete())
+	if !a.Answered {
+		c.Failed++
+		return j.Store.fail(k, a.Failure)
+	}
+	c.Answered++
+	if a.Warning == "" {
+		return j.Store.keep(k, a.Text)
+	}
+	c.Warned++
+	j.warned = true
+	return j.Store.warn(k, a.Text, a.Warning)
 }

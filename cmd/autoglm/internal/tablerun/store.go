@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 
 	_ "modernc.org/sqlite" // the driver
 
@@ -74,6 +75,7 @@ func OpenStore(path string) (*Store, error) {
 		"CREATE TABLE IF NOT EXISTS jobs (job TEXT PRIMARY KEY, file TEXT NOT NULL) WITHOUT ROWID",
 		"CREATE TEMP TABLE asked (key BLOB PRIMARY KEY) WITHOUT ROWID",
 		"CREATE TEMP TABLE failed (key BLOB PRIMARY KEY, reason TEXT NOT NULL) WITHOUT ROWID",
+		"CREATE TEMP TABLE warned (key BLOB PRIMARY KEY, answer TEXT NOT NULL, warning TEXT NOT NULL) WITHOUT ROWID",
 	} {
 		if _, err := db.Exec(q); err != nil {
 			return nil, cannot(errors.Join(err, db.Close()))
@@ -127,9 +129,10 @@ func (s *Store) text(query string, args ...any) (text string, ok bool, err error
 	return text, err == nil, err
 }
 
-// answer returns what was answered to a question.
+// answer returns what was answered to a question. Earlier versions also kept empty answers.
 func (s *Store) answer(k key) (text string, ok bool, err error) {
-	return s.text("SELECT answer FROM answers WHERE key = ?", k[:])
+	text, _, err = s.text("SELECT answer FROM answers WHERE key = ?", k[:])
+	return text, strings.TrimSpace(text) != "", err
 }
 
 func (s *Store) keep(k key, answer string) error {
@@ -152,9 +155,25 @@ func (s *Store) failure(k key) (reason string, ok bool, err error) {
 	return s.text("SELECT reason FROM failed WHERE key = ?", k[:])
 }
 
+// warn keeps an answer with a warning for this run only. The next run asks again, because the user
+// may have removed the cause.
+func (s *Store) warn(k key, answer, warning string) error {
+	_, err := s.exec(own, "INSERT INTO warned VALUES (?, ?, ?) ON CONFLICT DO NOTHING", k[:], answer, warning)
+	return err
+}
+
+// warned returns what warn has kept; the warning is empty if there is nothing.
+func (s *Store) warned(k key) (answer, warning string, err error) {
+	err = s.db.QueryRow("SELECT answer, warning FROM warned WHERE key = ?", k[:]).Scan(&answer, &warning)
+	if errors.Is(err, sql.ErrNoRows) {
+		err = nil
+	}
+	return answer, warning, err
+}
+
 // clear forgets the questions of this run.
 func (s *Store) clear() error {
-	for _, q := range []string{"DELETE FROM asked", "DELETE FROM failed"} {
+	for _, q := range []string{"DELETE FROM asked", "DELETE FROM failed", "DELETE FROM warned"} {
 		if _, err := s.exec(own, q); err != nil {
 			return err
 		}

@@ -42,20 +42,26 @@ func (j *Job) answer(ask int, question string) (a enrich.Answer, err error) {
 	if a.Failure, failed, err = j.Store.failure(k); failed || err != nil {
 		return a, err
 	}
+	if j.warned {
+		if a.Text, a.Warning, err = j.Store.warned(k); a.Warning != "" || err != nil {
+			a.Answered = true
+			return a, err
+		}
+	}
 	if a.Text, a.Answered, err = j.Store.answer(k); err == nil && !a.Answered {
 		a.Failure = "the batch ended before it was asked"
 	}
 	return a, err
 }
 
-// Write writes the table with the answers. With failed, rows get a column with the reasons of missing answers.
-func (j *Job) Write(w io.Writer, format string, columns []string, failed bool, o sheet.WriterOptions) error {
+// Write writes the table with the answers.
+func (j *Job) Write(w io.Writer, format string, columns []string, notes enrich.Notes, o sheet.WriterOptions) error {
 	source, err := sheet.Open(j.Path, j.Options)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	out, err := j.NewWriter(w, format, source, columns, failed, o)
+	out, err := j.NewWriter(w, format, source, columns, notes, o)
 	if err != nil {
 		return err
 	}

@@ -7,9 +7,9 @@
 
 from .aio import AsyncClient
 from .client import Client
-from .errors import (ConflictError, Error, InvalidError, NotFoundError, QuestionsError, RefusedError, TaskError,
-                     UnavailableError)
+from .errors import (AnswerWarning, ConflictError, Error, InvalidError, NotFoundError, QuestionsError, RefusedError,
+                     TaskError, UnavailableError)
 from .rows import Answers
 
-__all__ = ["Answers", "AsyncClient", "Client", "ConflictError", "Error", "InvalidError", "NotFoundError",
-           "QuestionsError", "RefusedError", "TaskError", "UnavailableError"]
+__all__ = ["AnswerWarning", "Answers", "AsyncClient", "Client", "ConflictError", "Error", "InvalidError",
+           "NotFoundError", "QuestionsError", "RefusedError", "TaskError", "UnavailableError"]

@@ -47,43 +47,55 @@ class AsyncClient:
                 stop.set()
 
     @overload
-    async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ...) -> str: ...
+    async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ..., *,
+                  max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> str: ...
 
     @overload
-    async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: type[T]) -> T: ...
+    async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: type[T],
+                  max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> T: ...
 
     @overload
-    async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *,
-                  schema: dict[str, Any]) -> Any: ...
+    async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: dict[str, Any],
+                  max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> Any: ...
 
-    async def ask(self, prompt: str, model: str | None = None, system: str | None = None, schema: Any = None) -> Any:
+    async def ask(self, prompt: str, model: str | None = None, system: str | None = None, schema: Any = None,
+                  **options: Any) -> Any:
         """See Client.ask."""
-        return await self._run(Client.ask, prompt, model, system, schema)
+        return await self._run(Client.ask, prompt, model, system, schema, **options)
 
     @overload
     async def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ...,
                   model: str | None = ..., system: str | None = ..., fresh: bool = ..., progress: bool = ...,
-                  errors: Errors = ...) -> FrameT: ...
+                  errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
+                  reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...) -> FrameT: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
-                  system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...
-                  ) -> Answers[str | None]: ...
+                  system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+                  max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> Answers[str | None]: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: type[T], model: str | None = ...,
-                  system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...
-                  ) -> Answers[T | None]: ...
+                  system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+                  max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> Answers[T | None]: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: dict[str, Any], model: str | None = ...,
-                  system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...
-                  ) -> Answers[Any]: ...
+                  system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+                  max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> Answers[Any]: ...
 
     @overload
     async def map(self, data: Iterable[Mapping[str, Any]], question: str, *, column: str | None = ...,
                   schema: Any = ..., model: str | None = ..., system: str | None = ..., fresh: bool = ...,
-                  progress: bool = ..., errors: Errors = ...) -> Answers[dict[str, Any]]: ...
+                  progress: bool = ..., errors: Errors = ..., max_tokens: int | None = ...,
+                  temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
 
     async def map(self, data: Any, question: str, **options: Any) -> Any:
         """See Client.map."""

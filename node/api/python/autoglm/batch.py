@@ -9,9 +9,10 @@ import urllib.parse
 import uuid
 from typing import Any, Iterable, Mapping
 
-from .errors import InvalidError, NotFoundError
+from .errors import Error, InvalidError, NotFoundError
 from .nodes import Nodes
 from .progress import Progress
+from .result import incomplete
 from .store import Key, Store
 
 FINAL = ("completed", "failed", "expired", "cancelled")
@@ -31,6 +32,7 @@ class Run:
         self._tasks = tasks
         self.answers: dict[Key, str] = {}
         self.failures: dict[Key, str] = {}
+        self.warnings: dict[Key, str] = {}  # of answers
 
     def run(self, fresh: bool, progress: bool) -> None:
         """Asks what no earlier run has asked."""
@@ -114,13 +116,22 @@ class Run:
                 continue
             key = bytes.fromhex(result["custom_id"])
             left.discard(key)
-            if result["state"] == "completed":
-                answers[key] = result.get("answer", "")
+            reason = incomplete(result) if result["state"] == "completed" else _failure(result)
+            if not reason:
+                answers[key] = result["answer"]
+                if result.get("warning"):
+                    self.warnings[key] = result["warning"]
             elif key in self._tasks:
-                self.failures[key] = (result.get("error") or {}).get("message") or result["state"]
-        self._store.keep(answers)
+                self.failures[key] = reason
+        # An answer with a warning is asked again next time, because the user may have removed the cause.
+        self._store.keep({key: answer for key, answer in answers.items() if key not in self.warnings})
         self.answers.update((key, answer) for key, answer in answers.items() if key in self._tasks)
         return cursor
+
+
+def _failure(result: Mapping[str, Any]) -> str:
+    error = result.get("error") or {}
+    return str(Error(error.get("message") or result["state"], error.get("remedy", "")))
 
 
 def _size(task: Mapping[str, Any]) -> int:

@@ -13,10 +13,11 @@ import warnings
 from typing import Any, Iterable, Literal, Mapping, Sequence, TypeVar, overload
 
 from .batch import Run
-from .errors import InvalidError, QuestionsError, TaskError
+from .errors import AnswerWarning, InvalidError, QuestionsError, TaskError
 from .nodes import from_environment
 from .question import Question
-from .rows import ERRORS, Answers, Frame, Texts, read
+from .result import incomplete, summarise
+from .rows import ERRORS, WARNINGS, Answers, Frame, Texts, read
 from .schema import Schema, schema_of
 from .store import Key, Store, default_path
 
@@ -49,18 +50,30 @@ class Client:
         return other
 
     @overload
-    def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ...) -> str: ...
+    def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ..., *,
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> str: ...
 
     @overload
-    def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: type[T]) -> T: ...
+    def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: type[T],
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> T: ...
 
     @overload
-    def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: dict[str, Any]) -> Any: ...
+    def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: dict[str, Any],
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> Any: ...
 
-    def ask(self, prompt: str, model: str | None = None, system: str | None = None, schema: Any = None) -> Any:
-        """Runs one task and returns its answer: a text, or an object if there is a schema."""
+    def ask(self, prompt: str, model: str | None = None, system: str | None = None, schema: Any = None, *,
+            max_tokens: int | None = None, temperature: float | None = None, reasoning_effort: str | None = None,
+            params: Mapping[str, Any] | None = None) -> Any:
+        """Runs one task and returns its answer: a text, or an object if there is a schema.
+
+        An answer that is cut off or empty raises TaskError. See map for the other arguments.
+        """
         form = None if schema is None else schema_of(schema)
-        task: Any = {"task_id": str(uuid.uuid4()), **_task(prompt, model, system, form)}
+        fields = _fields(model, system, form, max_tokens, temperature, reasoning_effort, params)
+        task: Any = {"task_id": str(uuid.uuid4()), "prompt": prompt, **fields}
         submitted = self._nodes.call("POST", "/v1/tasks", task)  # a repetition is harmless, as the task has an id
         if submitted.get("warning"):
             warnings.warn(submitted["warning"], stacklevel=2)
@@ -70,7 +83,11 @@ class Client:
             error = task.get("error") or {}
             raise TaskError(error.get("message") or "the task was " + task["state"], error.get("remedy", ""),
                             kind=error.get("kind", "unknown"), key=task["task_id"])
-        answer = task.get("answer", "")
+        if reason := incomplete(task):
+            raise TaskError(reason, kind="incomplete", key=task["task_id"])
+        if task.get("warning"):
+            warnings.warn(task["warning"], AnswerWarning, stacklevel=2)
+        answer = task["answer"]
         if form is None:
             return answer
         try:
@@ -80,44 +97,61 @@ class Client:
 
     @overload
     def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ..., model: str | None = ...,
-            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...) -> FrameT: ...
+            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> FrameT: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
-            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...
-            ) -> Answers[str | None]: ...
+            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> Answers[str | None]: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: type[T], model: str | None = ...,
-            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...
-            ) -> Answers[T | None]: ...
+            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> Answers[T | None]: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: dict[str, Any], model: str | None = ...,
-            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...
-            ) -> Answers[Any]: ...
+            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> Answers[Any]: ...
 
     @overload
     def map(self, data: Iterable[Mapping[str, Any]], question: str, *, column: str | None = ..., schema: Any = ...,
             model: str | None = ..., system: str | None = ..., fresh: bool = ..., progress: bool = ...,
-            errors: Errors = ...) -> Answers[dict[str, Any]]: ...
+            errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
+            reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
 
     def map(self, data: Any, question: str, *, column: str | None = None, schema: Any = None, model: str | None = None,
-            system: str | None = None, fresh: bool = False, progress: bool = True, errors: Errors = "keep") -> Any:
+            system: str | None = None, fresh: bool = False, progress: bool = True, errors: Errors = "keep",
+            max_tokens: int | None = None, temperature: float | None = None, reasoning_effort: str | None = None,
+            params: Mapping[str, Any] | None = None) -> Any:
         """Asks a question about each row of data, and returns the data with the answers.
 
         data: a DataFrame or a list of dicts, which get new columns, or a list of texts, for which a list is returned.
         question: {Name} stands for the cell in that column; for texts, {} or the end of the question for the text.
         column: name of the new column.
         schema: dataclass, Pydantic model or JSON schema of the answer. It fills a column for each property.
+        max_tokens: maximum number of tokens of an answer, including the model's thinking.
+        temperature: sampling temperature, 0 to 2.
+        reasoning_effort: none, minimal, low, medium, high, xhigh or max.
+        params: further fields of each request to the engine, like {"top_k": 20}.
         fresh: ask again, although an earlier run has the answer.
         progress: show progress in terminals and notebooks.
         errors: "keep" gives None for failed rows, and the reasons in the column errors, or in the attribute errors of
-            a list of answers. "raise" raises QuestionsError after all questions have ended.
+            a list of answers. "raise" raises QuestionsError after all questions have ended. An answer that is cut
+            off or empty is a failure.
+
+        Warnings about answers are in the column warnings, or in the attribute warnings of a list of answers. They are
+        also issued as AnswerWarning.
         """
         if errors not in ("keep", "raise"):
             raise InvalidError(f"errors is {errors!r}", 'use "keep" or "raise"')
         form = None if schema is None else schema_of(schema)
+        fields = _fields(model, system, form, max_tokens, temperature, reasoning_effort, params)
         rows = read(data)
         if isinstance(rows, Texts) and not rows.items:  # or an empty list of dicts
             return Answers()
@@ -134,7 +168,7 @@ class Client:
         tasks: dict[Key, dict[str, Any]] = {}
         for i, text in enumerate(questions):
             if text:
-                task = _task(text, model, system, form)
+                task = {"prompt": text, **fields}
                 keys[i] = key = self._key(task)
                 tasks[key] = task
         with Store(self._answers) as store:
@@ -142,15 +176,19 @@ class Client:
             run.run(fresh, progress)
             values, failures = _values(keys, run, form, isinstance(rows, Texts))
             store.forget(keys[i] for i in failures)  # an answer that does not fit is asked again
+        warned = {i: run.warnings[key] for i, key in enumerate(keys) if key in run.warnings}
+        for summary in summarise(warned.values()):
+            warnings.warn(summary, AnswerWarning, stacklevel=2)
         result: Any
         if isinstance(rows, Texts):
-            result = Answers(values, failures)
+            result = Answers(values, failures, warned)
         else:
             filled: dict[str, Sequence[Any]] = {names[0]: values}
             if form:
                 filled = {name: [v.get(name) if isinstance(v, dict) else None for v in values] for name in names}
-            if failures:
-                filled[_free(ERRORS, [*rows.columns, *names])] = [failures.get(i) for i in range(len(values))]
+            for name, notes in ((ERRORS, failures), (WARNINGS, warned)):
+                if notes:
+                    filled[_free(name, [*rows.columns, *names])] = [notes.get(i) for i in range(len(values))]
             result = rows.add(filled)
         if failures and errors == "raise":
             row, reason = next(iter(failures.items()))
@@ -164,15 +202,18 @@ class Client:
         return hashlib.sha256(text.encode()).digest()[:16]
 
 
-def _task(prompt: str, model: str | None, system: str | None, form: Schema | None) -> dict[str, Any]:
-    task: dict[str, Any] = {"prompt": prompt}
-    if model:
-        task["model"] = model
-    if system:
-        task["system"] = system
-    if form:
-        task["response_format"] = form.response_format
-    return task
+def _fields(model: str | None, system: str | None, form: Schema | None, max_tokens: int | None,
+            temperature: float | None, reasoning_effort: str | None, params: Mapping[str, Any] | None
+            ) -> dict[str, Any]:
+    """Returns the fields of a task beside its prompt. Those that are not set are left out."""
+    fields = {"model": model or None, "system": system or None, "response_format": form and form.response_format,
+              "max_tokens": max_tokens, "temperature": temperature, "reasoning_effort": reasoning_effort,
+              "params": dict(params) if params else None}
+    try:
+        json.dumps(fields, allow_nan=False)
+    except (TypeError, ValueError) as e:
+        raise InvalidError(f"an argument cannot be sent as JSON: {e}", "use texts, numbers, lists and dicts") from e
+    return {name: value for name, value in fields.items() if value is not None}
 
 
 def _question(text: str, texts: Sequence[str] | None) -> Question:

@@ -45,7 +45,11 @@ class UnavailableError(Error):
 
 
 class TaskError(Error):
-    """A task failed or was cancelled. key is its id."""
+    """A task failed or was cancelled, or its answer is not complete. key is its id."""
+
+
+class AnswerWarning(UserWarning):
+    """An answer may be wrong, for example because the engine truncated the prompt."""
 
 
 class QuestionsError(Error):

@@ -45,7 +45,7 @@ def describe(answered: int, failed: int, total: int, reused: int, seconds: float
     done = answered + failed
     if done and seconds >= 1:
         rate = done / seconds
-        text += f", {rate:.3g}/s"
+        text += f", {rate:.3g}/s" if rate >= 1 else f", {60 * rate:.3g}/min"
         if done < total:
             left = round((total - done) / rate)
             text += f", {left // 3600}:{left // 60 % 60:02}:{left % 60:02} left"

@@ -11,6 +11,7 @@ from .question import text_of
 T = TypeVar("T")
 
 ERRORS = "errors"  # column with the reasons of failures
+WARNINGS = "warnings"  # column with the warnings of answers
 
 
 class Frame(Protocol):
@@ -24,13 +25,16 @@ class Frame(Protocol):
 
 
 class Answers(List[T]):
-    """A list of answers in the order of the data; errors has the reasons of failures by their places."""
+    """A list of answers in the order of the data."""
 
-    errors: dict[int, str]
+    errors: dict[int, str]  # reasons of failures, by position
+    warnings: dict[int, str]  # of answers, by position
 
-    def __init__(self, values: Iterable[T] = (), errors: Mapping[int, str] | None = None) -> None:
+    def __init__(self, values: Iterable[T] = (), errors: Mapping[int, str] | None = None,
+                 warnings: Mapping[int, str] | None = None) -> None:
         super().__init__(values)
         self.errors = dict(errors or {})
+        self.warnings = dict(warnings or {})
 
 
 class Texts:

@@ -62,8 +62,9 @@ class Store:
                      "name another file: Client(answers='answers.db')")
 
     def answers(self, keys: Iterable[Key]) -> dict[Key, str]:
-        """Returns the answers that there are."""
-        return dict(self._select("SELECT key, answer FROM answers WHERE key IN", keys))
+        """Returns the answers that there are. Earlier versions also kept empty ones."""
+        found = self._select("SELECT key, answer FROM answers WHERE key IN", keys)
+        return {key: answer for key, answer in found if answer.strip()}
 
     def keep(self, answers: Mapping[Key, str]) -> None:
         self._write("INSERT OR REPLACE INTO answers VALUES (?, ?)", answers.items())

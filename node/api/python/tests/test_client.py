@@ -177,3 +177,4 @@ class ProgressTest(unittest.TestCase):
         self.assertEqual(out.getvalue(), "\r1 of 9 questions answered, 3 reused"
                          "\r8 of 9 questions answered, 1 failed, 3 reused\n")
         self.assertEqual(describe(10, 0, 7210, 0, 5), "10 of 7210 questions answered, 2/s, 1:00:00 left")
+        self.assertEqual(describe(6, 0, 60, 0, 30), "6 of 60 questions answered, 12/min, 0:04:30 left")

@@ -76,6 +76,7 @@ export class TaskView extends HTMLElement {
       t.error && t.state !== 'completed' && h('div', { class: 'notice bad' }, h('p', {}, `${t.error.kind.replaceAll('_', ' ')}: ${t.error.message}`), t.error.remedy && h('p', { class: 'remedy' }, t.error.remedy)),
       t.warning && h('div', { class: 'notice' }, t.warning),
       t.answer && textView('Answer', t.answer, { render: true }),
+      t.reasoning && textView('Thinking', t.reasoning),
       !t.answer && t.response && textView('Response', JSON.stringify(t.response.body ?? t.response), { render: true }),
       t.system && textView('System message', t.system),
       t.prompt && textView('Prompt', t.prompt),
