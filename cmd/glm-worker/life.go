@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/process/gguf"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/chat"
+	"github.com/open-autoglm/autoglm/cmd/glm-worker/cores"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/cpulevel"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/llama"
@@ -59,6 +59,11 @@ func run(c config) (code int) {
 		err error
 	}
 	threads := func() int { return c.threads }
+	if c.threadsMax > 0 {
+		monitor := cores.Start(c.threadsMax)
+		defer monitor.Stop()
+		c.threads, threads = c.threadsMax, monitor.Threads
+	}
 	loaded, began := make(chan outcome, 1), time.Now()
 	go func() {
 		w, err := load(c, threads)
@@ -76,7 +81,7 @@ func run(c config) (code int) {
 		}
 		api.Ready(o.w.served(c.name))
 		slog.Info("ready", "name", c.name, "model", o.w.model.Describe(), "parameters", o.w.model.Params(), "slots", c.slots,
-			"ctx", o.w.engine.Context(), "threads", c.threads, "embedding", o.w.model.Embedding(),
+			"ctx", o.w.engine.Context(), "threads", c.threads, "adaptive_threads", c.threadsMax > 0, "embedding", o.w.model.Embedding(),
 			"cpu", cpulevel.Level(), "took", time.Since(began).Round(time.Millisecond))
 		return work(c, o.w, api, server, stop, served)
 	case <-stop: // nothing was accepted yet; the loading thread ends with the process
@@ -128,10 +133,7 @@ func work(c config, w *worker, api *openai.Server, server *http.Server, stop <-c
 
 // load checks the file, loads it and starts the engine.
 func load(c config, threads func() int) (*worker, error) {
-	info, err := gguf.Check(c.model)
-	if err == nil {
-		err = checkSplits(c.model, info)
-	}
+	info, err := gguf.CheckModel(c.model)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errRefused, err)
 	}
@@ -169,24 +171,6 @@ func load(c config, threads func() int) (*worker, error) {
 		return nil, fmt.Errorf("%w: %s: %w", errRefused, c.model, err)
 	}
 	return w, nil
-}
-
-// checkSplits looks at the other files of a split model, whose names follow the first one's.
-func checkSplits(path string, first gguf.Info) error {
-	if first.Splits < 2 {
-		return nil
-	}
-	tail := fmt.Sprintf("-%05d-of-%05d.gguf", 1, first.Splits)
-	stem, ok := strings.CutSuffix(path, tail)
-	if !ok {
-		return fmt.Errorf("%s: the first of %d files of a split model must be named *%s", path, first.Splits, tail)
-	}
-	for i := uint64(2); i <= first.Splits; i++ {
-		if _, err := gguf.Check(fmt.Sprintf("%s-%05d-of-%05d.gguf", stem, i, first.Splits)); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (w *worker) served(name string) *openai.Model {

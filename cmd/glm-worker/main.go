@@ -26,11 +26,12 @@ const (
 type config struct {
 	model, socket, name string
 
-	slots   int // answers made at once
-	ctx     int // tokens of one slot; 0 is the model's own, at most ctxDefaultMax
-	batch   int // tokens computed in one round
-	threads int
-	queue   int // requests waiting for a slot
+	slots      int // answers made at once
+	ctx        int // tokens of one slot; 0 is the model's own, at most ctxDefaultMax
+	batch      int // tokens computed in one round
+	threads    int
+	threadsMax int // if not 0, the number of threads follows the load of the machine, up to this
+	queue      int // requests waiting for a slot
 
 	bodyBytes   int64
 	drain       time.Duration // for accepted requests to finish after SIGTERM
@@ -69,8 +70,9 @@ func parse(args []string, usage io.Writer) (config, error) {
 	f.StringVar(&c.name, "name", "", "model `id` to serve under (default: the file's name without .gguf)")
 	f.IntVar(&c.slots, "slots", 16, fmt.Sprintf("answers made at once, 1 to %d", llama.SlotsMax))
 	f.IntVar(&c.ctx, "ctx", 0, fmt.Sprintf("`tokens` of a prompt and its answer (default: the model's own length, at most %d)", ctxDefaultMax))
-	f.IntVar(&c.batch, "batch", 512, "`tokens` computed in one round; at least --slots")
-	f.IntVar(&c.threads, "threads", 1, "threads; on a busy machine more are much slower, run more workers instead")
+	f.IntVar(&c.batch, "batch", 512, "most `tokens` computed in one round; at least --slots")
+	f.IntVar(&c.threads, "threads", 1, "exact number of threads; on a busy machine more than one are much slower")
+	f.IntVar(&c.threadsMax, "threads-max", 0, "most threads; fewer are used while other programs need the cores (instead of --threads)")
 	f.IntVar(&c.queue, "queue", 64, "requests waiting for a slot; one more is answered 429")
 	f.Int64Var(&c.bodyBytes, "body-bytes", 2<<20, "`bytes` of the largest request")
 	f.DurationVar(&c.drain, "drain", time.Minute, "`time` for accepted requests to finish after SIGTERM")
@@ -79,6 +81,8 @@ func parse(args []string, usage io.Writer) (config, error) {
 	if err := f.Parse(args); err != nil {
 		return c, err
 	}
+	exact := false
+	f.Visit(func(set *flag.Flag) { exact = exact || set.Name == "threads" })
 	switch {
 	case f.NArg() > 0:
 		return c, fmt.Errorf("unexpected argument %q: all settings are flags", f.Arg(0))
@@ -96,6 +100,10 @@ func parse(args []string, usage io.Writer) (config, error) {
 		return c, fmt.Errorf("--batch is %d: at least --slots, %d, so that each answer moves in each round, and at most %d", c.batch, c.slots, 1<<16)
 	case c.threads < 1 || c.threads > 1024:
 		return c, fmt.Errorf("--threads is %d: 1 to 1024", c.threads)
+	case c.threadsMax < 0 || c.threadsMax > 1024:
+		return c, fmt.Errorf("--threads-max is %d: 1 to 1024", c.threadsMax)
+	case c.threadsMax > 0 && exact:
+		return c, errors.New("--threads and --threads-max exclude each other: give one of them")
 	case c.queue < 1 || c.queue > 1<<16:
 		return c, fmt.Errorf("--queue is %d: 1 to %d", c.queue, 1<<16)
 	case c.bodyBytes < 1024:

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -317,6 +318,38 @@ func TestUnusableModels(t *testing.T) {
 	require.Equal(t, exitRefused, p.code())
 }
 
+// withSplitKeys adds the keys of one part of a split model to a GGUF file. They fill a multiple of
+// 32 bytes, so the tensors stay aligned.
+func withSplitKeys(file []byte, part, parts uint16, tensors uint32) []byte {
+	const keyCountAt, headerBytes, kindU16, kindI32 = 16, 24, 2, 5
+	le := binary.LittleEndian
+	key := func(b []byte, name string, kind uint32) []byte {
+		return le.AppendUint32(append(le.AppendUint64(b, uint64(len(name))), name...), kind)
+	}
+	keys := le.AppendUint16(key(nil, "split.no", kindU16), part)
+	keys = le.AppendUint16(key(keys, "split.count", kindU16), parts)
+	keys = le.AppendUint32(key(keys, "split.tensors.count", kindI32), tensors)
+	keys = le.AppendUint16(key(keys, strings.Repeat("x", 32-(len(keys)+14)%32), kindU16), 0)
+	return slices.Concat(le.AppendUint64(slices.Clone(file[:keyCountAt]), le.Uint64(file[keyCountAt:])+4), keys, file[headerBytes:])
+}
+
+func TestSplitModel(t *testing.T) {
+	whole, err := os.ReadFile(modelFile(t))
+	require.NoError(t, err)
+	tensors, dir := binary.LittleEndian.Uint32(whole[8:]), t.TempDir()
+	first, second := filepath.Join(dir, "m-00001-of-00002.gguf"), filepath.Join(dir, "m-00002-of-00002.gguf")
+	require.NoError(t, os.WriteFile(first, withSplitKeys(whole, 0, 2, tensors), 0o600))
+	p := launch(t, "worker", filepath.Join(dir, "s"), "--model", first)
+	require.Equal(t, exitRefused, p.code())
+	require.Contains(t, p.rest(), "m-00002-of-00002.gguf: part 2 of 2 is missing")
+
+	empty := slices.Concat(whole[:8], make([]byte, 16+8)) // no tensors and no keys, then padding
+	require.NoError(t, os.WriteFile(second, withSplitKeys(empty, 1, 2, tensors), 0o600))
+	p = launch(t, "worker", filepath.Join(dir, "s"), "--model", first)
+	p.until("msg=ready")
+	require.NotEmpty(t, p.ask(prompts[0], ""))
+}
+
 // Models of other families answer with their own chat templates, in all ways that GLM models do.
 func TestOtherFamilies(t *testing.T) {
 	for _, m := range gguftest.Families {
@@ -354,6 +387,14 @@ func TestTemplateRefusesMessages(t *testing.T) {
 	require.Contains(t, fmt.Sprint(out), "the model's chat template refuses these messages: Roles must alternate")
 }
 
+func TestAdaptiveThreads(t *testing.T) {
+	p := ready(t, "--threads-max", "2")
+	require.Contains(t, strings.Join(p.lines, "\n"), "threads=2 adaptive_threads=true")
+	require.NotEmpty(t, p.ask(prompts[0], ""))
+	require.NoError(t, p.cmd.Process.Signal(syscall.SIGTERM))
+	require.Equal(t, exitOK, p.code())
+}
+
 func TestFlags(t *testing.T) {
 	for says, args := range map[string][]string{
 		"--model is missing": {"--socket", "s"}, "--socket is missing": {"--model", "m"}, "unexpected argument": {"--model", "m", "--socket", "s", "x"},
@@ -362,6 +403,8 @@ func TestFlags(t *testing.T) {
 		"--queue is 0": {"--model", "m", "--socket", "s", "--queue", "0"}, "--threads is 0": {"--model", "m", "--socket", "s", "--threads", "0"},
 		"--drain is 0s": {"--model", "m", "--socket", "s", "--drain", "0s"}, "--log-format is": {"--model", "m", "--socket", "s", "--log-format", "xml"},
 		"--body-bytes": {"--model", "m", "--socket", "s", "--body-bytes", "1"}, "not defined": {"--foo"},
+		"--threads-max is -1": {"--model", "m", "--socket", "s", "--threads-max", "-1"},
+		"exclude each other":  {"--model", "m", "--socket", "s", "--threads-max", "2", "--threads", "1"},
 	} {
 		_, err := parse(args, io.Discard)
 		require.ErrorContains(t, err, says)
