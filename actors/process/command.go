@@ -45,36 +45,6 @@ const commandHost = "127.0.0.1"
 // commandFuncs has what templates need beside Go's own.
 var commandFuncs = template.FuncMap{"mul": func(a, b int) int { return a * b }}
 
-// presets are commands of servers that are known. llama-server divides its --ctx-size among its slots, the others have one for each request.
-var presets = map[string][]string{
-	"llama-server": {"llama-server", "--model", "{{.Path}}", "--alias", "{{.Model}}", "--host", "{{.Socket}}", "--jinja", "--parallel", "{{.Slots}}",
-		"{{if .Ctx}}--ctx-size{{end}}", "{{if .Ctx}}{{mul .Ctx .Slots}}{{end}}"},
-	"vllm": {"vllm", "serve", "{{.Path}}", "--host", "{{.Host}}", "--port", "{{.Port}}", "--served-model-name", "{{.Model}}", "--max-num-seqs", "{{.Slots}}",
-		"{{if .Ctx}}--max-model-len{{end}}", "{{if .Ctx}}{{.Ctx}}{{end}}"},
-	"sglang": {"python3", "-m", "sglang.launch_server", "--model-path", "{{.Path}}", "--host", "{{.Host}}", "--port", "{{.Port}}", "--served-model-name", "{{.Model}}",
-		"--max-running-requests", "{{.Slots}}", "{{if .Ctx}}--context-length{{end}}", "{{if .Ctx}}{{.Ctx}}{{end}}"},
-}
-
-// presetEnv is what presets have in their environment. A llama-server that is told how many slots it has also divides the model's own context among them,
-// unless they share it. That is a variable and no flag because a version that does not know it ignores it.
-var presetEnv = map[string]map[string]string{"llama-server": {"LLAMA_ARG_KV_UNIFIED": "{{if .Ctx}}0{{else}}1{{end}}"}}
-
-// PresetEnv returns the environment of a server that is known, with more, which wins.
-func PresetEnv(name string, more map[string]string) map[string]string {
-	env := maps.Clone(presetEnv[name])
-	if env == nil {
-		return more
-	}
-	maps.Copy(env, more)
-	return env
-}
-
-// Presets lists the servers whose command is known.
-func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
-
-// Preset returns the command of a server that is known, nil for any other.
-func Preset(name string) []string { return slices.Clone(presets[name]) }
-
 // ParseCommand checks a command and every template of it.
 func ParseCommand(args []string, env map[string]string) (*Command, error) {
 	bad := func(format string, a ...any) *fault.Error {

@@ -4,5 +4,7 @@
 //	          │ each is an infer.Engine, which is Unavailable at once while it is not ready
 //	          └ Limits ─► plan (limits.go) ─► cgroup v2, rlimit and niceness (cgroup.go, attr_linux.go)
 //
+//	GGUF header, Capacity, settings ─► PlanLayout ─► workers, threads, slots and context of a Pool
+//
 // Left to others: what is asked of an engine (package infer), which engines there are (package node), and what the process does (cmd/glm-worker).
 package process

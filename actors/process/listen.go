@@ -97,7 +97,7 @@ func (c *Child) spawn() (*process, error) {
 	if err == nil {
 		c.at.Store(at)
 		var p *process
-		s.args, s.env = args[1:], append(env[:len(env):len(env)], more...)
+		s.args, s.env = append(args[1:], o.Args...), append(env[:len(env):len(env)], more...)
 		if p, err = startProcess(s); err == nil {
 			return p, nil
 		}
