@@ -75,7 +75,7 @@ type Child struct {
 func newChild(p *Pool, name, socket string) (*Child, error) {
 	c := &Child{pool: p, socket: socket, status: Status{Name: name, Since: time.Now()}}
 	o := infer.HTTPOptions{Name: name, URL: "unix://" + socket, Models: p.models(), Concurrency: p.o.Slots + 1, DialTimeout: dialTimeout, Timeout: p.o.Timeout,
-		Temperature: p.o.Temperature, MaxTokensField: p.o.MaxTokensField, Log: p.o.Log}
+		Temperature: p.o.Temperature, MaxTokensField: p.o.MaxTokensField, Defaults: p.o.Defaults, Log: p.o.Log}
 	level := slog.LevelInfo // a glm-worker says little
 	if p.o.Command != nil {
 		o.URL, o.Dial, level = "http://localhost", c.dial, slog.LevelDebug

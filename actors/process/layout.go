@@ -151,13 +151,20 @@ func (d Demand) trained(tokens int) int { return min(tokens, cmp.Or(d.Shape.Cont
 // cache returns the bytes of the KV cache and the recurrent states of one worker.
 func (d Demand) cache(l Layout) int64 {
 	const bound = 1 << 50 // keeps absurd settings from overflowing
+	if d.Shape.Embedding && !d.GPU {
+		l.Slots = 1 // all texts of a batch share one cache
+	}
 	return int64(min(float64(l.Slots)*(float64(l.Ctx)*float64(d.Shape.TokenBytes)+float64(d.Shape.StateBytes)), bound))
 }
 
 // private estimates the bytes of one worker without the weights. Its buffers hold 32-bit
 // activations for a batch, and its tokenizer about 256 bytes for each token of the vocabulary.
 func (d Demand) private(l Layout) int64 {
-	return workerBytes + batchTokens*4*32*int64(d.Shape.Width) + 256*int64(d.Shape.Vocabulary) + d.cache(l)
+	batch := int64(batchTokens)
+	if d.Shape.Embedding { // an encoder computes a whole text at once
+		batch = int64(min(l.Ctx, 1<<24))
+	}
+	return workerBytes + batch*4*32*int64(d.Shape.Width) + 256*int64(d.Shape.Vocabulary) + d.cache(l)
 }
 
 // shortage says how much memory l needs and how much there is. It is empty if l fits.

@@ -30,10 +30,13 @@ type Options struct {
 	Threads int    // of each; 1 when 0: more are much slower on a busy machine
 	GPU     string // CUDA_VISIBLE_DEVICES of each; empty: this process' own
 
+	AdaptiveThreads bool // Threads is an upper bound, and the worker uses fewer on a busy machine
+
 	Timeout time.Duration // of one request; HTTPTimeout when 0
 	Limits  Limits        // of each
 
 	Temperature, MaxTokensField string // as in HTTPOptions
+	Defaults                    infer.Defaults
 
 	capabilities func() capabilities // delegated when nil
 
@@ -314,8 +317,12 @@ func (p *Pool) announce(s Status) {
 
 // args is the command line of the glm-worker that listens on socket.
 func (p *Pool) args(socket string) []string {
+	threads := "--threads"
+	if p.o.AdaptiveThreads {
+		threads = "--threads-max"
+	}
 	a := []string{"--model", p.o.Model, "--socket", socket, "--name", p.o.ModelID, "--slots", fmt.Sprint(p.o.Slots),
-		"--threads", fmt.Sprint(p.o.Threads), "--parent-stdin",
+		threads, fmt.Sprint(p.o.Threads), "--parent-stdin",
 		"--drain", (p.o.StopTimeout * 9 / 10).String()} // it gives up by itself just before it is killed
 	if p.o.Ctx > 0 {
 		a = append(a, "--ctx", fmt.Sprint(p.o.Ctx))

@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/open-autoglm/autoglm/actors/process"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/dev"
 	"github.com/open-autoglm/autoglm/node"
@@ -28,7 +29,8 @@ const (
 )
 
 // devPassed are the flags of dev that every node gets as they are.
-var devPassed = []string{"config", "set", "engine", "model", "model-name", "worker", "workers", "shards", "drain", "log-level", "log-format"}
+var devPassed = append([]string{"config", "set", "engine", "model", "model-name", "worker", "workers", "shards", "drain", "log-level", "log-format"},
+	engineFlags...)
 
 func newDev(app *cli.App) *cobra.Command {
 	o := dev.Options{Log: app.Err, HTTPPort: dev.KeepPorts, ClusterPort: dev.KeepPorts}
@@ -45,7 +47,11 @@ func newDev(app *cli.App) *cobra.Command {
 			if cmd.Flags().Changed("nodes") && o.Nodes < 1 {
 				return cli.Usage("--nodes is %d: use 1 to %d", o.Nodes, dev.NodesMax)
 			}
-			if err := devSettings(cmd.Flags(), &o); err != nil {
+			cfg, err := devSettings(cmd.Flags(), &o)
+			if err == nil {
+				err = pullModels(cmd.Context(), app, &cfg) // once, and outside --wait
+			}
+			if err != nil {
 				return err
 			}
 			return runDev(cmd.Context(), app, o, wait)
@@ -62,7 +68,8 @@ func newDev(app *cli.App) *cobra.Command {
 	f.String("config", "", "YAML `file` with settings for all nodes")
 	f.StringArray("set", nil, "set any setting on all nodes, as `KEY=VALUE`; repeatable")
 	f.StringArray("engine", nil, "engine: embedded, echo or a `URL`; repeatable (default embedded)")
-	f.String("model", "", "GGUF `file` for the embedded engine (default: the shipped model)")
+	f.String("model", "", modelUsage)
+	addEngineFlags(cmd)
 	f.String("model-name", "", "default `model`, for tasks without one")
 	f.String("worker", "", "path of the glm-worker `binary` (default: next to autoglm)")
 	f.Int("workers", 0, "worker processes of each node's embedded engine (default: the nodes share the processors)")
@@ -123,17 +130,16 @@ func newDevStatus(app *cli.App, dir *string) *cobra.Command {
 }
 
 // devSettings checks the nodes' settings before any is started, and collects the arguments that all of them get.
-func devSettings(f *pflag.FlagSet, o *dev.Options) error {
+func devSettings(f *pflag.FlagSet, o *dev.Options) (cfg node.Config, err error) {
 	config, _ := f.GetString("config") // the flags exist: newDev made them
 	set, _ := f.GetStringArray("set")
 	flags, err := serveFlags(f, set)
 	if err != nil {
-		return err
+		return cfg, err
 	}
 	flags["cluster.identity"] = "created later" // so that what a node of a cluster may is allowed
-	cfg, _, err := node.Load(config, os.Environ(), flags)
-	if err != nil {
-		return err
+	if cfg, _, err = loadSettings(config, f, flags); err != nil {
+		return cfg, err
 	}
 	o.StopMax = cfg.Drain + devKillAfter
 	o.Quiet = !f.Changed("log-level") && cfg.Log.Level == node.Default().Log.Level // else the user asked for just that
@@ -150,16 +156,12 @@ func devSettings(f *pflag.FlagSet, o *dev.Options) error {
 		}
 		o.Args = append(o.Args, "--"+name, flag.Value.String())
 	}
-	own := func(kv string) bool { return strings.HasPrefix(kv, "model.workers=") }
-	if f.Changed("workers") || config != "" || os.Getenv(node.EnvPrefix+"MODEL_WORKERS") != "" || slices.ContainsFunc(set, own) {
-		return nil
+	if config != "" || cfg.Model.Workers > 0 || cfg.Model.Path != "" { // the threads of a real model's worker yield to other nodes
+		return cfg, nil
 	}
-	nodes := o.Nodes
-	if nodes == 0 {
-		nodes = dev.NodesDefault
-	}
-	o.Args = append(o.Args, "--workers", strconv.Itoa(max(1, runtime.NumCPU()/nodes)))
-	return nil
+	nodes := cmp.Or(o.Nodes, dev.NodesDefault)
+	o.Args = append(o.Args, "--workers", strconv.Itoa(min(max(1, runtime.NumCPU()/nodes), process.WorkersMax)))
+	return cfg, nil
 }
 
 // runDev runs a cluster until ctx ends. A second signal kills all nodes.

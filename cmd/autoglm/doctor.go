@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -76,7 +77,7 @@ func newDoctor(app *cli.App) *cobra.Command {
 func settingsGiven(f *pflag.FlagSet) (given bool) {
 	f.Visit(func(flag *pflag.Flag) {
 		_, setting := serveKeys[flag.Name]
-		given = given || setting || flag.Name == "config" || flag.Name == "set"
+		given = given || setting || flag.Name == "config" || flag.Name == "set" || slices.Contains(engineFlags, flag.Name)
 	})
 	return given
 }

@@ -185,21 +185,23 @@ autoglm list --tenant acme --state failed`,
 	"man": `
 autoglm man /usr/local/share/man/man1`,
 	"model": `
-autoglm model list
-autoglm model load glm-9b --path /models/glm-9b.gguf`,
+autoglm model pull
+autoglm model load sentence-transformers/all-MiniLM-L6-v2
+autoglm model list`,
 	"model list": `
 autoglm model list`,
 	"model load": `
-autoglm model load glm-9b --path /models/glm-9b.gguf --gpu 0 --slots 8
+autoglm model load sentence-transformers/all-MiniLM-L6-v2
+autoglm model load glm-9b --path /models/glm-9b.gguf --slots 8 --max-tokens 512 --param top_k=20
 autoglm model load vllm --url http://gpu:8000/v1 --alias fast --node all
-autoglm model load glm-32b --preset vllm --path /models/glm-32b --gpu 1 --concurrency 64`,
+autoglm model load zai-org/GLM-4.7-Flash --preset vllm --gpu 0,1 --arg=--gpu-memory-utilization=0.8`,
 	"model promote": `
 autoglm model promote glm-9b --percent 50
 autoglm model promote glm-9b`,
 	"model rollback": `
 autoglm model rollback glm-9b`,
 	"model swap": `
-autoglm model swap glm-9b --path /models/glm-9b-0624.gguf
+autoglm model swap embedded --path HuggingFaceTB/SmolLM2-1.7B-Instruct
 autoglm model swap glm-9b --path /models/glm-9b-0624.gguf --canary 10`,
 	"model unload": `
 autoglm model unload glm-9b --node all`,
@@ -238,6 +240,7 @@ autoglm schedule resume nightly`,
 autoglm schedule run nightly`,
 	"serve": `
 autoglm serve
+autoglm serve --model HuggingFaceTB/SmolLM2-1.7B-Instruct
 autoglm serve --data-dir /var/lib/autoglm --engine http://gpu:8000/v1
 autoglm serve --model glm-4-9b-q4.gguf --set batch.age_max=20ms
 autoglm serve --identity nodes/a --join b:7946,c:7946 --bootstrap-expect 3`,

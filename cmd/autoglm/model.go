@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,8 @@ import (
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
+	"github.com/open-autoglm/autoglm/node/config"
+	"github.com/open-autoglm/autoglm/node/hub"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -27,12 +30,14 @@ const (
 
 func newModel(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "model", Short: "Load, replace and unload models on running nodes",
-		Long: "Changes the engines of running nodes without a restart and without failed requests. Models that you load here are loaded again after a\n" +
-			"restart; for engines in the configuration file, that file applies. These commands are for the operator. More: docs/engines.md.",
+		Use: "model", Short: "Download models; load, replace and unload them on running nodes",
+		Long: "pull, pulled and remove manage the models on this machine, and need no node. More: docs/models.md.\n\n" +
+			"The other commands are for the operator. They change the engines of running nodes without a restart and without failed requests. Models\n" +
+			"that you load are loaded again after a restart; for engines in the configuration file, that file applies. More: docs/engines.md.",
 	}
 	cli.Group(cmd)
 	cmd.AddCommand(newModelList(app), newModelLoad(app), newModelSwap(app), newModelPromote(app), newModelRollback(app), newModelUnload(app))
+	cmd.AddCommand(modelFileCommands(app)...)
 	return cmd
 }
 
@@ -100,6 +105,9 @@ func engineNote(e wire.EngineEntry) string {
 	var all []string
 	if c := e.Change; c != nil && c.State == "running" {
 		all = append(all, c.What+" since "+cli.Ago(c.At))
+		if p := c.Pull; p != nil {
+			all = append(all, fmt.Sprintf("%s %s: %s of %s", p.Stage, p.Model, cli.Bytes(uint64(p.Done)), cli.Bytes(uint64(p.Total))))
+		}
 	} else if c != nil && c.State == "failed" && (e.State == "failed" || time.Since(c.Ended) < modelOld) {
 		all = append(all, c.What+" failed "+cli.Ago(c.Ended)+" ago: "+c.Error)
 	}
@@ -111,6 +119,9 @@ func engineNote(e wire.EngineEntry) string {
 	}
 	if e.Reason != "" {
 		all = append(all, e.Reason)
+	}
+	if len(e.Engines) > 0 && e.Engines[0].Plan != "" {
+		all = append(all, e.Engines[0].Plan)
 	}
 	if len(e.Engines) > 0 && e.Engines[0].Limits != "" {
 		all = append(all, "limits: "+e.Engines[0].Limits)
@@ -155,23 +166,24 @@ func (m *modelFlags) add(app *cli.App, cmd *cobra.Command, node, nodes string) {
 	f := cmd.Flags()
 	f.StringVar(&m.node, "node", node, "`name` of the node, or all; default: "+nodes)
 	f.BoolVar(&m.noWait, "no-wait", false, "return at once, without waiting for the change to complete")
-	f.DurationVar(&m.limit, "timeout", modelWait, "maximum time to wait; the change continues after it")
+	f.DurationVar(&m.limit, "timeout", modelWait, "maximum time to wait, by default without the time for a download; the change continues after it")
 }
 
 func (m *modelFlags) addSpec(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&m.spec.Path, "path", "", "GGUF `file` on the node's machine; with --preset, the model file or folder for that server")
+	f.StringVar(&m.spec.Path, "path", "", "`model`: OWNER/REPO[:QUANT] or a URL on a hub, which the node downloads; or a GGUF file or folder on the node's machine")
 	f.StringVar(&m.spec.URL, "url", "", "`URL` of an engine with an OpenAI-compatible API, instead of a file")
 	f.StringVar(&m.spec.Preset, "preset", "", "`server` that the node starts for --path: llama-server, vllm or sglang; model.allowed_commands must permit it")
 	f.StringSliceVar(&m.spec.Command, "command", nil, "`program,argument,…` to start another server, as templates; model.allowed_commands must permit it; repeatable")
+	f.StringArrayVar(&m.spec.Args, "arg", nil, "further `argument` of the preset or command, like --arg=--dtype=half; repeatable")
 	f.StringToStringVar(&m.spec.Env, "env", nil, "environment variable for the command, as `NAME=VALUE`; repeatable")
 	cli.Complete(cmd, "preset", "llama-server", "vllm", "sglang")
-	f.StringSliceVar(&m.spec.Models, "model", nil, "model `name` that tasks use (default: NAME for a file; for a URL, the names that the engine reports)")
+	f.StringSliceVar(&m.spec.Models, "model", nil, "model `name` that tasks use (default: its name on the hub; NAME for a file; for a URL, the names that the engine reports)")
 	f.StringSliceVar(&m.spec.Aliases, "alias", nil, "additional `name` for its first model; repeatable")
-	f.StringVar(&m.spec.GPU, "gpu", "", "CUDA_VISIBLE_DEVICES for its processes, like `0`")
-	f.IntVar(&m.spec.Workers, "workers", 0, "number of processes (default: model.workers)")
-	f.IntVar(&m.spec.Slots, "slots", 0, "parallel requests for each process (default: model.slots)")
-	f.IntVar(&m.spec.Ctx, "ctx", 0, "context size in `tokens`, for prompt and answer (default: model.ctx)")
+	addEngineFlags(cmd)
+	f.IntVar(&m.spec.Workers, "workers", 0, "number of processes (default: model.workers, or as the node plans)")
+	f.IntVar(&m.spec.Slots, "slots", 0, "parallel requests for each process (default: model.slots, or as the node plans)")
+	f.IntVar(&m.spec.Ctx, "ctx", 0, "context size in `tokens`, for prompt and answer (default: model.ctx, or as the node plans)")
 	f.Float64Var(&m.limits.CPU, "cpu-limit", 0, "maximum number of `processors` for each process (default: all); if you set one of the four limits, the others are unlimited")
 	f.StringVar(&m.limits.Memory, "memory-limit", "", "maximum memory of each process in `bytes`, like 8GiB")
 	f.IntVar(&m.limits.IOWeight, "io-weight", 0, "disk priority as a `share` from 1 to 10000; other programs have 100")
@@ -181,7 +193,6 @@ func (m *modelFlags) addSpec(cmd *cobra.Command) {
 	f.StringVar(&m.spec.APIKeyEnv, "api-key-env", "", "environment `variable` of the node with the API key for the URL; its name must start with ENGINE_")
 	f.StringToStringVar(&m.spec.Headers, "header", nil, "HTTP header for requests to the URL, as `NAME=VALUE`; repeatable")
 	f.StringToStringVar(&m.spec.HeadersEnv, "header-env", nil, "HTTP header whose value is in an environment variable of the node that starts with ENGINE_, as `NAME=VARIABLE`; repeatable")
-	f.StringVar(&m.spec.Temperature, "temperature", "", "temperature for tasks without one: a `number` from 0 to 2, omit to send none, or default")
 	f.StringVar(&m.spec.MaxTokensField, "max-tokens-field", "", "`name` of the engine's parameter for max_tokens: max_tokens or max_completion_tokens")
 	cli.Complete(cmd, "max-tokens-field", "max_tokens", "max_completion_tokens")
 }
@@ -192,7 +203,10 @@ func (m *modelFlags) run(cmd *cobra.Command, app *cli.App, what string, begin fu
 	if err != nil {
 		return err
 	}
-	if m.spec.Path != "" && !filepath.IsAbs(m.spec.Path) { // as this machine has it: right where the node is on it, and else refused by name
+	if err := readEngineFlags(cmd.Flags(), &m.spec); err != nil {
+		return err
+	}
+	if m.spec.Path != "" && !config.IsHubName(m.spec.Path) { // as this machine has it: right where the node is on it, and else refused by name
 		if m.spec.Path, err = filepath.Abs(m.spec.Path); err != nil {
 			return cli.Usage("--path: %v", err)
 		}
@@ -212,9 +226,7 @@ func (m *modelFlags) run(cmd *cobra.Command, app *cli.App, what string, begin fu
 		return err
 	}
 	if !m.noWait {
-		ctx, cancel := context.WithTimeout(cmd.Context(), m.limit)
-		defer cancel()
-		if begun.Engines, err = followEngines(ctx, c, what, begun.Engines); err != nil {
+		if begun.Engines, err = m.follow(cmd, app, c, what, begun.Engines); err != nil {
 			return err
 		}
 	}
@@ -260,6 +272,9 @@ func outcome(e wire.EngineEntry, what string) string {
 			text += "; takes only tasks for its model"
 		}
 	}
+	if len(e.Engines) > 0 && e.Engines[0].Plan != "" {
+		text += "; " + e.Engines[0].Plan
+	}
 	text += lostNote(e, "name it with --model or --alias, or run autoglm model rollback "+e.Name)
 	if e.Source == "configuration" {
 		text += "; this applies until the node restarts: the configuration file says otherwise"
@@ -282,8 +297,34 @@ func lostNote(e wire.EngineEntry, remedy string) (text string) {
 	return text
 }
 
-// followEngines waits until the changes have ended, and returns the engines as they are then.
-func followEngines(ctx context.Context, c *client.Client, what string, begun []wire.EngineEntry) ([]wire.EngineEntry, error) {
+// follow waits for the changes, and shows the download of the first node that has one. A download that
+// makes progress does not count towards the default --timeout.
+func (m *modelFlags) follow(cmd *cobra.Command, app *cli.App, c *client.Client, what string, begun []wire.EngineEntry) ([]wire.EngineEntry, error) {
+	ctx, cancel := context.WithCancelCause(cmd.Context())
+	defer cancel(nil)
+	limit := time.AfterFunc(m.limit, func() { cancel(context.DeadlineExceeded) })
+	defer limit.Stop()
+	shown := &pullProgress{app: app}
+	defer shown.finish()
+	return followEngines(ctx, c, what, begun, func(now []wire.EngineEntry) {
+		i := slices.IndexFunc(now, func(e wire.EngineEntry) bool { return e.Change != nil && e.Change.Pull != nil })
+		if i < 0 {
+			shown.finish()
+			return
+		}
+		pull := now[i].Change.Pull
+		progress := hub.Progress{Stage: hub.Stage(pull.Stage), Done: pull.Done, Total: pull.Total}
+		if progress != shown.last && !cmd.Flags().Changed("timeout") {
+			limit.Reset(m.limit)
+		}
+		shown.reference = pull.Model
+		shown.update(progress)
+	})
+}
+
+// followEngines waits until the changes have ended, and returns the engines as they are then. It calls
+// seen with each state before that.
+func followEngines(ctx context.Context, c *client.Client, what string, begun []wire.EngineEntry, seen func([]wire.EngineEntry)) ([]wire.EngineEntry, error) {
 	t := time.NewTicker(modelLook)
 	defer t.Stop()
 	for {
@@ -299,6 +340,9 @@ func followEngines(ctx context.Context, c *client.Client, what string, begun []w
 				if j < 0 { // unloaded
 					if c := b.Change; c != nil {
 						begun[i].Change = &wire.EngineChange{ID: c.ID, What: c.What, State: "done", At: c.At, Lost: c.Lost}
+						if what != "unload" {
+							begun[i].Change.State, begun[i].Change.Error = "failed", "the engine was unloaded, or its node restarted"
+						}
 					}
 					continue
 				}
@@ -309,6 +353,7 @@ func followEngines(ctx context.Context, c *client.Client, what string, begun []w
 			if !under {
 				return begun, nil
 			}
+			seen(begun)
 		}
 		select {
 		case <-t.C:
@@ -332,13 +377,20 @@ func newModelLoad(app *cli.App) *cobra.Command {
 	var m modelFlags
 	var byDefault bool
 	cmd := &cobra.Command{
-		Use: "load NAME", Short: "Load a model, or use an engine at a URL", Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "load OWNER/REPO[:QUANT] | NAME", Short: "Load a model, or use an engine at a URL",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Adds an engine to a running node. The argument is a model in any form of --path, or the name of an engine that the flags describe.\n" +
+			"The node downloads a model that it does not have. autoglm model unload cancels the download.",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			name := args[0]
+			if m.spec.Path == "" && m.spec.URL == "" && (strings.Contains(name, "/") || strings.HasSuffix(name, ".gguf")) {
+				m.spec.Path, name = name, engineNameFor(name)
+			}
 			if cmd.Flags().Changed("default") {
 				m.spec.Default = &byDefault
 			}
 			return m.run(cmd, app, "load", func(c *client.Client) (*wire.Engines, error) {
-				return c.LoadEngine(cmd.Context(), wire.EngineLoad{Name: args[0], Node: m.node, Spec: m.spec})
+				return c.LoadEngine(cmd.Context(), wire.EngineLoad{Name: name, Node: m.node, Spec: m.spec})
 			})
 		},
 	}
@@ -348,11 +400,24 @@ func newModelLoad(app *cli.App) *cobra.Command {
 	return cmd
 }
 
+// notInEngineName matches characters that the name of an engine cannot have.
+var notInEngineName = regexp.MustCompile(`[^a-z0-9_]+`)
+
+// engineNameFor derives the name of an engine from the last part of a model's name, URL or path.
+func engineNameFor(model string) string {
+	const nameMax = 63
+	model, _, _ = strings.Cut(model, "?")
+	model, _, _ = strings.Cut(model, "/tree/")
+	name := strings.TrimSuffix(strings.ToLower(filepath.Base(model)), ".gguf")
+	name = strings.Trim(notInEngineName.ReplaceAllString(name, "-"), "-_")
+	return cmp.Or(name[:min(len(name), nameMax)], "model")
+}
+
 func newModelSwap(app *cli.App) *cobra.Command {
 	var m modelFlags
 	var canary int
 	cmd := &cobra.Command{
-		Use: "swap NAME", Short: "Replace the file or URL of an engine", Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "swap NAME", Short: "Replace the model or URL of an engine", Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Starts the new model next to the old one. When the new model has answered a test request, it takes over; running requests complete on the\n" +
 			"old one, which is kept for ten minutes for a rollback. If the new model does not start, nothing changes. Settings without a flag stay the same.",
 		RunE: func(cmd *cobra.Command, args []string) error {

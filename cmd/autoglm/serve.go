@@ -36,7 +36,8 @@ func newServe(app *cli.App) *cobra.Command {
 		Long: "Runs a node until SIGTERM or Ctrl-C. It then accepts no new requests, waits for running tasks (drain_timeout) and stops. A second\n" +
 			"signal stops it immediately. Accepted tasks are not lost in either case.\n\n" +
 			"Settings are read from flags, then from the environment (AUTOGLM_HTTP_LISTEN for http.listen), then from --config. --print-config\n" +
-			"shows all settings with their descriptions.",
+			"shows all settings with their descriptions. --max-tokens, --temperature, --reasoning-effort, --param and --gpu apply to all engines.\n\n" +
+			"--model downloads a model that is not on this machine. If llama-server is installed and can use a GPU, it runs the model.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, unknown, err := from.load(cmd.Flags())
@@ -62,6 +63,9 @@ func newServe(app *cli.App) *cobra.Command {
 			if err := findWorker(cmd.Context(), &cfg, app.Err); err != nil {
 				return err
 			}
+			if err := pullModels(cmd.Context(), app, &cfg); err != nil {
+				return err
+			}
 			return serve(cmd.Context(), cfg, log, app.Version)
 		},
 	}
@@ -82,9 +86,37 @@ func (s *settingsFrom) load(f *pflag.FlagSet) (c node.Config, unknown []string, 
 	if err != nil {
 		return c, nil, err
 	}
-	c, unknown, err = node.Load(s.config, os.Environ(), flags)
+	c, unknown, err = loadSettings(s.config, f, flags)
 	return c, slices.DeleteFunc(unknown, func(name string) bool { return slices.Contains(notSettings, name) }), err
 }
+
+// loadSettings is node.Load, followed by the flags for engines in f.
+func loadSettings(file string, f *pflag.FlagSet, flags map[string]any) (c node.Config, unknown []string, err error) {
+	if c, unknown, err = node.Load(file, os.Environ(), flags); err != nil {
+		return c, unknown, err
+	}
+	changed, err := applyEngineFlags(f, &c)
+	if changed {
+		err = c.Validate()
+	}
+	return c, unknown, err
+}
+
+// pullModels downloads the models that the settings name, with a progress line. The node then finds
+// them on this machine.
+func pullModels(ctx context.Context, app *cli.App, c *node.Config) error {
+	for i := range c.Engines {
+		if e := &c.Engines[i]; c.Pulls(e) {
+			if _, err := resolveModel(ctx, app, c.ModelPath(e), c.Model.Worker); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// modelUsage describes the flag --model.
+const modelUsage = "`model` of the embedded engine: OWNER/REPO[:QUANT] or a URL on a hub, a GGUF file, or a folder (default: the shipped model)"
 
 // flags adds the flags that are settings.
 func (s *settingsFrom) flags(cmd *cobra.Command) {
@@ -99,11 +131,11 @@ func (s *settingsFrom) flags(cmd *cobra.Command) {
 	f.String("keys", def.Access.Keys, "whether requests need an API key: auto, required, or off (only on loopback)")
 	f.String("admin-key-file", "", "`file` with the operator's first API key or its hash (see autoglm key root)")
 	f.StringArray("engine", nil, "engine: embedded, echo or a `URL`; repeatable (default embedded)")
-	f.String("model", "", "GGUF `file` for the embedded engine (default: the shipped model)")
+	f.String("model", "", modelUsage)
+	addEngineFlags(cmd)
 	f.String("model-name", "", "default `model`, for tasks without one")
 	f.String("worker", "", "path of the glm-worker `binary` (default: next to autoglm)")
-	f.Int("workers", def.Model.Workers, "number of worker processes of the embedded engine (default: the number of processors)")
-	f.Lookup("workers").DefValue = "0" // told in the text: the manual pages are for all machines
+	f.Int("workers", 0, "number of worker processes of the embedded engine (default: planned from the model and the machine)")
 	f.Int("shards", 0, "number of shards of a new data directory (default 16)")
 	f.Duration("drain", def.Drain, "maximum time to wait for running tasks when the node stops")
 	f.String("identity", "", "`folder` with this node's certificate, for a node of a cluster (see autoglm init)")

@@ -164,4 +164,5 @@ type EngineStatus struct {
 	Circuit   string    // closed, open, half-open; "" from a node of an older program
 	Refuses   bool      // it accepts no requests: Reason says why
 	Aliases   []string  // as configured; a node of an older program does not say so
+	Plan      string    // of an embedded engine: its workers, threads, slots, context and memory
 }

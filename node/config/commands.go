@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,19 +39,22 @@ func (e *EngineConfig) checkCommand(w *wrong, prefix string) {
 			w.add(invalidConfig(prefix+"path", "empty", "set path to the model's file or folder: the command uses {{.Path}}"))
 		}
 	}
-	if e.Path != "" {
-		_, err := os.Stat(e.Path)
-		w.when(err != nil, prefix+"path", e.Path+", which cannot be read", "use the path of a model file or folder on the node's machine")
-	}
+	e.checkServerPath(w, prefix)
+	w.when(slices.ContainsFunc(e.Args, func(a string) bool { return strings.ContainsRune(a, 0) }), prefix+"args", "text with a zero byte", "remove the byte")
 	w.when(len(e.Models) > 1, prefix+"models", strings.Join(e.Models, ", "), "the server serves one model: set one name here, and put other names into aliases")
 	w.when(len(e.Models) == 1 && strings.HasPrefix(e.Models[0], "-"), prefix+"models", strings.Join(e.Models, ""), "use a name that does not start with -")
 	w.when(e.Slots < 0 || e.Slots > concurrencyMax, prefix+"slots", e.Slots, "use 1 to %d, or 0 for the value of concurrency", concurrencyMax)
 	w.when(e.APIKeyEnv != "", prefix+"api_key_env", e.APIKeyEnv, "remove it: the server listens only on this machine, for this node")
 }
 
+// CommandAllowed refuses an engine from the API that would run a program, or give it arguments,
+// that neither model.allowed_commands nor a configured engine permits.
 func CommandAllowed(allowed []string, configured []EngineConfig, c *EngineConfig) error {
+	unsafe, hasUnsafe := process.UnsafeArg(c.Preset, c.Args)
 	same := func(x EngineConfig) bool { // with another path, or other numbers
-		return x.URL == EngineCommand && x.Preset == c.Preset && slices.Equal(x.Command, c.Command) && maps.Equal(x.Env, c.Env)
+		// An argument such as --trust-remote-code is permitted only for the model that it was configured for.
+		args := !hasUnsafe || slices.Equal(x.Args, c.Args) && x.Path == c.Path
+		return args && x.URL == EngineCommand && x.Preset == c.Preset && slices.Equal(x.Command, c.Command) && maps.Equal(x.Env, c.Env)
 	}
 	itself := func(x EngineConfig) bool { // what is put back
 		return same(x) && x.Path == c.Path && x.GPU == c.GPU && slices.Equal(x.Models, c.Models)
@@ -62,6 +64,9 @@ func CommandAllowed(allowed []string, configured []EngineConfig, c *EngineConfig
 		return nil
 	case slices.ContainsFunc(configured, same):
 		return c.plain()
+	case hasUnsafe:
+		return fault.New(fault.Refused, "node.engines", c.Name, "the argument %.80q is not allowed over the API", unsafe).
+			WithRemedy("add the engine to the node's configuration, or add any to its model.allowed_commands, and restart the node")
 	case c.Preset != "" && len(c.Env) == 0 && slices.Contains(allowed, c.Preset):
 		return nil
 	}

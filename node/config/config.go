@@ -7,7 +7,7 @@
 package config
 
 import (
-	"runtime"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -35,7 +35,7 @@ type Config struct {
 	Access      AccessConfig   `koanf:"access"`
 	Cluster     ClusterConfig  `koanf:"cluster"`
 	Config      CentreConfig   `koanf:"config"`
-	Engines     []EngineConfig `koanf:"engines" doc:"Engines that answer tasks: \"embedded\", \"echo\", a URL, or a mapping with url, name, models, aliases, endpoints, concurrency, prefetch, api_key_env, headers, temperature, timeout. An embedded engine also has path, gpu, workers, slots, ctx, limits. An engine with url: command has these too, and preset or command, env. See docs/engines.md." dynamic:"true"`
+	Engines     []EngineConfig `koanf:"engines" doc:"Engines that answer tasks: \"embedded\", \"echo\", a URL, or a mapping with url, name, models, aliases, endpoints, concurrency, prefetch, api_key_env, headers, temperature, max_tokens, reasoning_effort, params, timeout. An embedded engine also has path, gpu, workers, slots, ctx, limits. An engine with url: command has these too, and preset or command, args, env. See docs/engines.md." dynamic:"true"`
 	Model       ModelConfig    `koanf:"model"`
 	Batch       BatchConfig    `koanf:"batch" dynamic:"true"`
 	Scheduling  SchedConfig    `koanf:"scheduling" dynamic:"true"`
@@ -110,7 +110,7 @@ type EngineConfig struct {
 	Aliases     []string      `koanf:"aliases" doc:"Additional names for the engine's first model."`
 	Default     *bool         `koanf:"default" doc:"Whether the engine takes tasks without a model, if model.name is empty. Default: true."`
 	Endpoints   []string      `koanf:"endpoints" doc:"OpenAI API paths that the engine supports, like /v1/embeddings. Empty: chat completions, completions and embeddings; for a URL also responses."`
-	Concurrency int           `koanf:"concurrency" doc:"Maximum number of parallel requests. 0: model.slots for each embedded worker, otherwise 16. It is reduced for a while after status 429 or 503."`
+	Concurrency int           `koanf:"concurrency" doc:"Maximum number of parallel requests. 0: the slots of each embedded worker, otherwise 16. It is reduced for a while after status 429 or 503."`
 	Prefetch    int           `koanf:"prefetch" doc:"Number of tasks that the node claims ahead for the engine. 0: the same as concurrency."`
 	APIKeyEnv   string        `koanf:"api_key_env" doc:"Environment variable with the engine's API key."`
 	Timeout     time.Duration `koanf:"timeout" doc:"Time limit of one request, in addition to the task's timeout. 0: none."`
@@ -120,9 +120,13 @@ type EngineConfig struct {
 	Temperature    string            `koanf:"temperature" doc:"Temperature for tasks without one: a number from 0 to 2, omit to send none, or default: 0, or none if the engine refuses 0."`
 	MaxTokensField string            `koanf:"max_tokens_field" doc:"Name of the engine's parameter for max_tokens: max_tokens or max_completion_tokens. Empty: detected."`
 
+	MaxTokens       int                        `koanf:"max_tokens" doc:"Maximum number of answer tokens for tasks that set none. 0: the engine decides."`
+	ReasoningEffort string                     `koanf:"reasoning_effort" doc:"How much the model thinks for tasks that do not say: none, minimal, low, medium, high, xhigh or max. Empty: the engine decides."`
+	Params          map[string]json.RawMessage `koanf:"params" doc:"Further fields of each request, like {top_k: 20}. The params of a task replace them one by one."`
+
 	// Of an embedded engine, where what is empty or 0 is as model.* has it, and of a command.
-	Path    string `koanf:"path" only:"processes" doc:"GGUF file of this embedded engine, so that several engines can serve different models. For a command: the value of {{.Path}}, a file or a folder."`
-	GPU     string `koanf:"gpu" only:"processes" doc:"CUDA_VISIBLE_DEVICES of the engine's processes, like 0 or 1,2."`
+	Path    string `koanf:"path" only:"processes" doc:"Model of this embedded engine or preset, in any form of model.path, so that several engines can serve different models. For a command: the value of {{.Path}}, a file or a folder."`
+	GPU     string `koanf:"gpu" only:"processes" doc:"CUDA_VISIBLE_DEVICES of the engine's processes, like 0 or 1,2. none: use only processors."`
 	Workers int    `koanf:"workers" only:"processes" doc:"Number of worker processes."`
 	Slots   int    `koanf:"slots" only:"processes" doc:"Parallel requests for each worker."`
 	Ctx     int    `koanf:"ctx" only:"processes" doc:"Context size in tokens, for prompt and answer."`
@@ -133,6 +137,7 @@ type EngineConfig struct {
 	// Of a command.
 	Preset  string            `koanf:"preset" only:"command" doc:"Server with a predefined command: llama-server, vllm or sglang."`
 	Command []string          `koanf:"command" only:"command" doc:"Program and arguments of any other server with an OpenAI-compatible API. These are templates with .Path .Model .Host .Port .Socket .Slots .Ctx .GPU."`
+	Args    []string          `koanf:"args" only:"command" doc:"Further arguments of the preset or command, like [--dtype, half]. They are not templates."`
 	Env     map[string]string `koanf:"env" only:"command" doc:"Additional environment variables of the command, also templates."`
 }
 
@@ -161,19 +166,19 @@ const (
 // ModelConfig is the default model and the embedded engine's workers.
 type ModelConfig struct {
 	Name         string        `koanf:"name" doc:"Default model, and the name of the embedded engine's model. Empty: a task without a model uses the first model of the engine that takes it." dynamic:"true"`
-	Path         string        `koanf:"path" doc:"GGUF file for the embedded engine. Empty: the shipped model."`
+	Path         string        `koanf:"path" doc:"Model of the embedded engine: OWNER/REPO[:QUANT] or the URL of a model on a hub, a GGUF file, or a folder with a model. Empty: the shipped model."`
 	Worker       string        `koanf:"worker" doc:"Path of the glm-worker binary. Empty: next to autoglm."`
-	Workers      int           `koanf:"workers" doc:"Number of worker processes with one thread each. They share the memory of the model file. Use one for each processor to use all of them."`
-	Slots        int           `koanf:"slots" doc:"Parallel requests for each worker."`
-	Ctx          int           `koanf:"ctx" doc:"Context size in tokens, for prompt and answer. 0: the model's own size."`
-	Threads      int           `koanf:"threads" doc:"Threads of each worker. More than 1 is much slower on a busy machine."`
+	Workers      int           `koanf:"workers" doc:"Number of worker processes. They share the memory of the model file. 0: planned from the model and the machine."`
+	Slots        int           `koanf:"slots" doc:"Parallel requests for each worker. 0: planned from the model and the available memory."`
+	Ctx          int           `koanf:"ctx" doc:"Context size in tokens, for prompt and answer. 0: planned from the model and the available memory."`
+	Threads      int           `koanf:"threads" doc:"Fixed number of threads of each worker. More than 1 is much slower on a busy machine. 0: as many as there are idle processors."`
 	LoadTimeout  time.Duration `koanf:"load_timeout" doc:"Maximum time to load the model."`
 	HangAfter    time.Duration `koanf:"hang_after" doc:"A worker that fails its health checks for this time is killed and restarted."`
 	StopTimeout  time.Duration `koanf:"stop_timeout" doc:"Maximum time that a stopping worker may use to complete its requests before it is killed."`
 	RestartDelay time.Duration `koanf:"restart_delay" doc:"Delay before the first restart of a worker. It doubles after each failure, with jitter."`
 	RestartMax   time.Duration `koanf:"restart_max" doc:"Maximum delay before a restart."`
 	PassEnv      []string      `koanf:"pass_env" doc:"Environment variables of the node that engine processes inherit, like [AWS_*], in addition to the known variables of engines. Settings of the node (AUTOGLM_…) are never inherited."`
-	Allowed      []string      `koanf:"allowed_commands" doc:"Servers that the operator may start over the API: names of presets (llama-server, vllm, sglang), for which env is not allowed, or any for all commands. With any, the operator can run every program as this node's user. Empty: only the commands in engines."`
+	Allowed      []string      `koanf:"allowed_commands" doc:"Servers that the operator may start over the API: names of presets (llama-server, vllm, sglang), without env and with only the args that tune the server, or any for all commands. With any, the operator can run every program as this node's user. Empty: only the commands in engines."`
 }
 
 // BatchConfig says when a batch is ripe.
@@ -332,7 +337,6 @@ func Default() Config {
 		Cluster:     ClusterConfig{Listen: "0.0.0.0:7946", Replicas: 3, DeadAfter: 30 * time.Second},
 		Engines:     []EngineConfig{{URL: EngineEmbedded}},
 		Model: ModelConfig{
-			Workers: runtime.NumCPU(), Slots: 16, Threads: 1, // the node needs little, and its workers step back for it
 			LoadTimeout: 10 * time.Minute, HangAfter: 30 * time.Second, StopTimeout: time.Minute,
 			RestartDelay: 200 * time.Millisecond, RestartMax: 30 * time.Second,
 		},

@@ -106,7 +106,7 @@ func (e *EngineConfig) check(w *wrong, prefix string) bool {
 	if !embedded && !command {
 		return true
 	}
-	w.when(e.GPU != "" && !gpuForm.MatchString(e.GPU), prefix+"gpu", fmt.Sprintf("%q", e.GPU), "use a value for CUDA_VISIBLE_DEVICES: 0, or 0,1, or the UUID of a GPU")
+	w.when(e.GPU != "" && !gpuForm.MatchString(e.GPU), prefix+"gpu", fmt.Sprintf("%q", e.GPU), "use a value for CUDA_VISIBLE_DEVICES: 0, or 0,1, or the UUID of a GPU; or none")
 	workers, ctx := "model.workers", "model.ctx"
 	if command {
 		workers, ctx = "one", "the model's own"
@@ -123,10 +123,7 @@ func (e *EngineConfig) check(w *wrong, prefix string) bool {
 		e.checkCommand(w, prefix)
 		return true
 	}
-	if e.Path != "" {
-		st, err := os.Stat(e.Path)
-		w.when(err != nil || st.IsDir(), prefix+"path", e.Path+", which is not a readable file", "name a GGUF file on the node's machine")
-	}
+	w.when(e.Path != "" && !namesModel(e.Path), prefix+"path", e.Path+", which is not a readable file", modelForms)
 	w.when(len(e.Models) > 1 || len(e.Models) > 0 && e.Path == "", prefix+"models", strings.Join(e.Models, ", "), "an embedded engine serves one model: set one name here, next to its path, or in model.name; put other names into aliases")
 	w.when(e.Slots < 0 || e.Slots > slotsMax, prefix+"slots", e.Slots, "use 1 to %d, or 0 for model.slots", slotsMax)
 	return true

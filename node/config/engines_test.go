@@ -1,6 +1,7 @@
 package config
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/infer"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -56,7 +58,7 @@ func TestEngineEntries(t *testing.T) {
 		{"{url: 'http://h:1', limits: {cpu: 1}}", "engines[0].limits: is set, but the engine is http://h:1"},
 		{"{url: embedded, preset: vllm}", "engines[0].preset: is set, but the engine is embedded (remove it: it works only with url: command"},
 		{"{url: echo, env: {A: b}}", "engines[0].env: is set"},
-		{"{url: embedded, path: /nowhere.gguf}", "engines[0].path: is /nowhere.gguf, which is not a readable file (name a GGUF file on the node's machine"},
+		{"{url: embedded, path: /nowhere.gguf}", "engines[0].path: is /nowhere.gguf, which is not a readable file (name a GGUF file or"},
 		{"{url: embedded, models: [a]}", "engines[0].models: is a (an embedded engine serves one model"},
 		{"{url: embedded, path: FILE, models: [a, b]}", "engines[0].models: is a, b (an embedded engine serves one model"},
 		{"{url: embedded, gpu: '0 1'}", `engines[0].gpu: is "0 1" (use a value for CUDA_VISIBLE_DEVICES`},
@@ -145,6 +147,61 @@ func TestCommandsAreAllowed(t *testing.T) {
 	}
 }
 
+func TestArgumentsOverTheAPI(t *testing.T) {
+	engine := func(path, args string) *EngineConfig {
+		return &EngineConfig{URL: EngineCommand, Preset: "vllm", Path: path, Args: strings.Fields(args)}
+	}
+	trusting := []EngineConfig{*engine("own/model", "--trust-remote-code")}
+	for name, tc := range map[string]struct {
+		allowed    string
+		configured []EngineConfig
+		c          *EngineConfig
+		ok         bool
+	}{
+		"tuning":                     {"vllm", nil, engine("a/b", "--dtype half"), true},
+		"tuning without permission":  {"", nil, engine("a/b", "--dtype half"), false},
+		"code":                       {"vllm", nil, engine("a/b", "--trust-remote-code"), false},
+		"code with any":              {"any", nil, engine("a/b", "--trust-remote-code"), true},
+		"as configured":              {"", trusting, engine("own/model", "--trust-remote-code"), true},
+		"code of another repository": {"vllm", trusting, engine("a/b", "--trust-remote-code"), false},
+		"tuning of a configured one": {"", trusting, engine("a/b", "--dtype half"), true},
+	} {
+		err := CommandAllowed([]string{tc.allowed}, tc.configured, tc.c)
+		require.Equal(t, tc.ok, err == nil, "%s: %v", name, err)
+	}
+	spec := SpecOf(&trusting[0])
+	require.Equal(t, spec.Args, MergeSpecs(spec, wire.EngineSpec{Path: "a/b"}).Args)
+	require.Empty(t, MergeSpecs(spec, wire.EngineSpec{Preset: "sglang"}).Args)
+}
+
+// TestParamsKeepTheirTypes in a file, in the printed settings and in the text of a dynamic setting.
+func TestParamsKeepTheirTypes(t *testing.T) {
+	c, _, err := Load(writeConfig(t, `engines:
+  - {url: 'http://h:1', max_tokens: 99, reasoning_effort: none, params: &p {top_k: 20, tier: "20", a: {c: [true, 1.5, null]}}}
+  - {url: 'http://g:1', params: *p}`), nil, nil)
+	require.NoError(t, err)
+	want := map[string]json.RawMessage{"top_k": []byte(`20`), "tier": []byte(`"20"`), "a": []byte(`{"c":[true,1.5,null]}`)}
+	require.Equal(t, infer.Defaults{MaxTokens: 99, ReasoningEffort: "none", Params: want}, c.Engines[0].Defaults())
+	require.Equal(t, want, c.Engines[1].Params)
+
+	var printed strings.Builder
+	require.NoError(t, c.Print(&printed))
+	again, _, err := Load(writeConfig(t, printed.String()), nil, nil)
+	require.NoError(t, err)
+	require.Equal(t, c.Engines, again.Engines)
+	again, _, err = Load("", nil, map[string]any{"engines": c.Texts()["engines"]})
+	require.NoError(t, err)
+	require.Equal(t, c.Engines, again.Engines)
+
+	for engine, says := range map[string]string{
+		"params: [1]": "engines[0].params", "params: {messages: []}": "engines[0].params.messages",
+		"max_tokens: -1": "engines[0].max_tokens: is -1", "reasoning_effort: some": "use one of none",
+	} {
+		_, _, err := Load(writeConfig(t, "engines: [{url: 'http://h:1', "+engine+"}]"), nil, nil)
+		require.ErrorContains(t, err, says)
+	}
+}
+
 // TestAnOldFilesEnginesTakeWhatTheyTook: what an older program loaded took tasks that name no model, and does.
 func TestAnOldFilesEnginesTakeWhatTheyTook(t *testing.T) {
 	require.True(t, (&EngineConfig{}).TakesUnnamed())
@@ -168,7 +225,8 @@ func TestTheAPIHasEverySettingOfAnEngine(t *testing.T) {
 		case reflect.Slice:
 			v.Set(reflect.ValueOf([]string{"x"}))
 		case reflect.Map:
-			v.Set(reflect.ValueOf(map[string]string{"x": "y"}))
+			v.Set(reflect.MakeMap(f.Type))
+			v.SetMapIndex(reflect.ValueOf("x"), reflect.ValueOf("1").Convert(f.Type.Elem()))
 		default:
 			v.Set(reflect.New(f.Type.Elem()))
 		}

@@ -95,6 +95,7 @@ func loadFile(k *koanf.Koanf, path string) error {
 		return bad("contains no settings: write each as NAME: VALUE, as autoglm serve --print-config does")
 	}
 	t := reflect.TypeFor[Config]()
+	paramsToJSON(docs[0])
 	input.Nest(docs[0], t, "koanf")
 	input.Texts(docs[0], t, "koanf")
 	var all map[string]any
@@ -163,6 +164,7 @@ func unmarshal(k *koanf.Koanf, c *Config) error {
 		Result: c, WeaklyTypedInput: true, ErrorUnused: true,
 		DecodeHook: mapstructure.ComposeDecodeHookFunc(
 			decodeEngine,
+			decodeParams,
 			decodeValue,
 			splitList,
 		),
@@ -246,6 +248,7 @@ func engineList(text string) (any, error) {
 		err = errors.New("more than one document")
 	}
 	if err == nil {
+		paramsToJSON(docs[0])
 		input.Nest(docs[0], reflect.TypeFor[Config](), "koanf")
 		input.Texts(docs[0], reflect.TypeFor[Config](), "koanf")
 		err = docs[0].Decode(&all)

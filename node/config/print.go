@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding"
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -119,6 +120,9 @@ func yamlOf(v reflect.Value, indent string) (text string, hidden bool) {
 			fmt.Fprintf(&b, ", %q: %q", k, x[k])
 		}
 		return "{" + strings.TrimPrefix(b.String(), ", ") + "}", false
+	case map[string]json.RawMessage:
+		b, _ := json.Marshal(x) // Validate has checked the values
+		return string(b), false
 	case *LimitsConfig, *CostConfig:
 		var b strings.Builder
 		walk(reflect.ValueOf(x).Elem(), func(l leaf) {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -54,7 +55,15 @@ func (e *EngineConfig) RequestHeaders() map[string]string {
 	return all
 }
 
+// Defaults are the engine's parameters for tasks that do not set them.
+func (e *EngineConfig) Defaults() infer.Defaults {
+	return infer.Defaults{MaxTokens: e.MaxTokens, ReasoningEffort: e.ReasoningEffort, Params: e.Params}
+}
+
 func (e *EngineConfig) checkParams(w *wrong, prefix string) {
+	if f, invalid := errors.AsType[*fault.Error](e.Defaults().Check()); invalid {
+		w.add(fault.New(fault.Invalid, "config", prefix+f.Key, "%w", f.Err).WithRemedy("%s", f.Remedy))
+	}
 	_, err := infer.ParseTemperature(e.Temperature)
 	w.when(err != nil, prefix+"temperature", fmt.Sprintf("%q", e.Temperature), "%s", fault.RemedyOf(err))
 	w.when(!slices.Contains([]string{"", infer.MaxTokens, infer.MaxCompletionTokens}, e.MaxTokensField), prefix+"max_tokens_field", fmt.Sprintf("%q", e.MaxTokensField), "use %s or %s", infer.MaxTokens, infer.MaxCompletionTokens)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -33,21 +34,25 @@ func EngineOf(name string, s wire.EngineSpec) (EngineConfig, error) {
 		}
 	}
 	w.when(!engineForm.MatchString(name), "name", name, "use 1 to 63 letters, digits, _ and -; start with a letter or digit")
-	w.when(s.Path != "" && !filepath.IsAbs(s.Path), "path", s.Path, "use an absolute path on the node's machine")
+	fromHub := IsHubName(s.Path)
+	w.when(s.Path != "" && !filepath.IsAbs(s.Path) && !fromHub, "path", s.Path, "use an absolute path on the node's machine, or OWNER/REPO[:QUANT]")
+	if fromHub && len(c.Models) == 0 && name != task.AnyModel && !slices.Contains(c.Aliases, name) { // the model keeps its name on the hub
+		c.Aliases = append(slices.Clone(c.Aliases), name)
+	}
 	switch {
 	case runsCommand(s):
 		w.when(s.URL != "", "url", s.URL, "remove it: the engine is the program that the command starts")
 		c.URL = EngineCommand
-		if cmd, err := c.ParsedCommand(); err == nil && cmd.NamesModel() && len(c.Models) == 0 {
+		if cmd, err := c.ParsedCommand(); err == nil && cmd.NamesModel() && len(c.Models) == 0 && !fromHub {
 			c.Models = []string{name}
 		}
 	case s.Path == "" && s.URL == "":
-		w.add(invalidConfig("path", "missing, as are url, preset and command", "set what to load: --path FILE, --url URL, --preset or --command"))
+		w.add(invalidConfig("path", "missing, as are url, preset and command", "set what to load: --path OWNER/REPO or FILE, --url URL, --preset or --command"))
 	case s.Path != "" && s.URL != "":
 		w.add(invalidConfig("path", "set together with url", "use only one of them, or a preset or command"))
 	case s.Path != "":
 		c.URL = EngineEmbedded
-		if len(c.Models) == 0 {
+		if len(c.Models) == 0 && !fromHub {
 			c.Models = []string{name}
 		}
 	case s.URL == EngineNone || s.URL == EngineEmbedded || s.URL == EngineCommand:
@@ -108,10 +113,13 @@ func MergeSpecs(s, more wire.EngineSpec) wire.EngineSpec {
 	before := s.URL
 	switch {
 	case runsCommand(more):
+		if more.Preset != s.Preset || !slices.Equal(more.Command, s.Command) { // another program has other flags
+			s.Args = nil
+		}
 		s.URL, s.Preset, s.Command = "", "", nil
 	case more.URL == "" && runsCommand(s): // the same program with another path
 	case more.Path != "" || more.URL != "":
-		s.Path, s.URL, s.Preset, s.Command, s.Env = "", "", "", nil, nil
+		s.Path, s.URL, s.Preset, s.Command, s.Args, s.Env = "", "", "", nil, nil, nil
 	}
 	if !sameHost(before, cmp.Or(more.URL, s.URL)) || len(more.Headers)+len(more.HeadersEnv) > 0 { // a secret in them is not for another host
 		s.Headers, s.HeadersEnv = nil, nil
@@ -119,12 +127,23 @@ func MergeSpecs(s, more wire.EngineSpec) wire.EngineSpec {
 	if s.Path+more.Path == "" && !runsCommand(s) && !runsCommand(more) { // no processes here
 		s.GPU, s.Workers, s.Slots, s.Ctx, s.Limits = "", 0, 0, 0, nil
 	}
+	names := s.Models
+	renamed := len(more.Models) == 0 && IsHubName(more.Path)
+	if renamed {
+		s.Models = nil
+	}
 	more.Default = nil // who comes into an engine's place inherits it
 	dst := reflect.ValueOf(&s).Elem()
 	for f, v := range reflect.ValueOf(more).Fields() {
 		if isSet(v) {
 			dst.FieldByIndex(f.Index).Set(v)
 		}
+	}
+	if renamed && len(names) > 0 && len(s.Aliases) < aliasesMax-1 && !slices.Contains(s.Aliases, names[0]) {
+		s.Aliases = append(slices.Clone(s.Aliases), names[0]) // tasks for the old name are still served
+	}
+	if len(s.Models) > 0 && len(more.Aliases) == 0 { // an alias may have become the model's name
+		s.Aliases = slices.DeleteFunc(slices.Clone(s.Aliases), func(a string) bool { return a == s.Models[0] })
 	}
 	return s
 }

@@ -7,7 +7,6 @@ import (
 	"math"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -153,15 +152,12 @@ func loopbackHost(host string) bool {
 
 func (c *Config) checkModel(w *wrong) {
 	m := c.Model
-	if m.Path != "" && c.embedded() {
-		if st, err := os.Stat(m.Path); err != nil || st.IsDir() {
-			w.add(invalidConfig("model.path", m.Path+", which is not a readable file", "name a GGUF file, or remove the setting to use the shipped model"))
-		}
-	}
-	w.when(m.Workers < 1 || m.Workers > 64, "model.workers", m.Workers, "use 1 to 64")
-	w.when(m.Slots < 1 || m.Slots > 256, "model.slots", m.Slots, "use 1 to 256")
-	w.when(m.Ctx < 0 || m.Ctx == 1, "model.ctx", m.Ctx, "use at least 2, or 0 for the model's own size")
-	w.when(m.Threads < 1 || m.Threads > 1024, "model.threads", m.Threads, "use 1 to 1024")
+	w.when(m.Path != "" && c.embedded() && !namesModel(m.Path), "model.path", m.Path+", which is not a readable file",
+		"%s; or remove the setting to use the shipped model", modelForms)
+	w.when(m.Workers < 0 || m.Workers > 64, "model.workers", m.Workers, "use 1 to 64, or 0 to let the node plan it")
+	w.when(m.Slots < 0 || m.Slots > 256, "model.slots", m.Slots, "use 1 to 256, or 0 to let the node plan it")
+	w.when(m.Ctx < 0 || m.Ctx == 1, "model.ctx", m.Ctx, "use at least 2, or 0 to let the node plan it")
+	w.when(m.Threads < 0 || m.Threads > 1024, "model.threads", m.Threads, "use 1 to 1024, or 0 to let the node plan it")
 	for i, name := range m.PassEnv {
 		w.when(process.CheckEnvName(name) != nil, fmt.Sprintf("model.pass_env[%d]", i), fmt.Sprintf("%q", name), "use a name like AWS_REGION, or AWS_* for all names with this prefix; AUTOGLM_… is not allowed")
 	}

@@ -77,7 +77,7 @@ func (t *Table) swap(name string, more wire.EngineSpec, percent int, keep time.D
 			WithRemedy("unload %s and load it again with --default=%t", e.name, *more.Default)
 	}
 	old := config.SpecOf(&e.cfg)
-	if e.cfg.URL == config.EngineEmbedded && len(old.Models) == 0 && e.live != nil { // of model.path: under the name that it has
+	if len(old.Models) == 0 && e.live != nil && (e.cfg.URL == config.EngineEmbedded || e.live.hubName != "") { // under the name that it has
 		old.Models = e.live.ids()
 	}
 	cfg, err := config.EngineOf(e.name, config.MergeSpecs(old, more))
@@ -219,6 +219,12 @@ func (t *Table) unload(name string) (*entry, error) {
 	e, err := t.find(name)
 	if err != nil {
 		return nil, err
+	}
+	if c := e.change; c != nil && c.What == "load" && c.Pull != nil { // nothing has started, and the download can resume
+		e.cancel()
+		t.entries = slices.DeleteFunc(t.entries, func(x *entry) bool { return x == e })
+		now := t.o.Now()
+		return &entry{name: e.name, cfg: e.cfg, change: &wire.EngineChange{ID: c.ID, What: "unload", State: changeDone, At: now, Ended: now}}, nil
 	}
 	var lost []string
 	if e.live != nil {

@@ -95,7 +95,7 @@ func (t *Table) restore() error {
 			err = t.mayStart(&e.cfg)
 		}
 		if err == nil {
-			e.live, err = t.makeEngine(&e.cfg, engineName(e.name, e.version))
+			e.live, err = t.makeEngine(t.ctx, &e.cfg, engineName(e.name, e.version), nil) // a download would hold up the node
 		}
 		if err != nil {
 			t.ignored = append(t.ignored, s)

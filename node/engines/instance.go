@@ -10,9 +10,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/backoff"
 	"github.com/open-autoglm/autoglm/actors/infer"
 	"github.com/open-autoglm/autoglm/actors/process"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -31,6 +32,11 @@ const (
 type instance struct {
 	pool    *process.Pool // nil: it has no processes here
 	engines []actors.Engine
+
+	plan      *Plan  // of an embedded engine
+	hubName   string // of its model, if that comes from a hub
+	embedding bool   // its model serves only embeddings
+	stopped   atomic.Bool
 }
 
 // stop ends its processes, once nothing is asked of them any more.
@@ -38,25 +44,32 @@ func (m *instance) stop() {
 	if m.pool != nil {
 		m.pool.Stop()
 	}
+	m.stopped.Store(true)
 }
 
-// makeEngine makes an engine under a name. Workers of an embedded one are not started yet.
-func (t *Table) makeEngine(c *config.EngineConfig, name string) (m *instance, err error) {
-	m = &instance{}
+// makeEngine makes an engine under a name. Workers of an embedded one are not started yet. For pulling,
+// see locate.
+func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name string, pulling *entry) (m *instance, err error) {
+	model, err := t.locate(ctx, c, pulling)
+	if err != nil {
+		return nil, err
+	}
+	m = &instance{hubName: model.hubName}
 	var es []infer.Engine
 	limit, endpoints, behind := c.Concurrency, c.Endpoints, false
 	switch c.URL {
 	case config.EngineEmbedded:
-		if m.pool, err = t.newPool(c, name); err != nil {
+		slots, err := t.makeEmbedded(ctx, m, c, name, model)
+		if err != nil {
 			return nil, err
 		}
 		es = m.pool.Engines()
-		limit = cmp.Or(limit, cmp.Or(c.Slots, t.o.Config.Model.Slots))
+		limit = cmp.Or(limit, slots)
 		endpoints = orAll(endpoints, infer.EchoEndpoints()) // glm-worker serves the same
 	case config.EngineCommand:
 		limit = cmp.Or(limit, cmp.Or(c.Slots, concurrencyDefault))
 		endpoints = orAll(endpoints, task.Endpoints())
-		if m.pool, err = t.newCommandPool(c, name, limit); err != nil {
+		if err = t.makeCommand(m, c, name, model, limit); err != nil {
 			return nil, err
 		}
 		es = m.pool.Engines()
@@ -68,18 +81,28 @@ func (t *Table) makeEngine(c *config.EngineConfig, name string) (m *instance, er
 		limit = cmp.Or(limit, concurrencyDefault)
 		endpoints = orAll(endpoints, task.Endpoints())
 		h, err := infer.NewHTTP(infer.HTTPOptions{Name: name, URL: c.URL, APIKey: os.Getenv(c.APIKeyEnv), Models: c.Models, Timeout: c.Timeout, Concurrency: limit,
-			Headers: c.RequestHeaders(), Temperature: c.Temperature, MaxTokensField: c.MaxTokensField, Log: t.o.Log})
+			Headers: c.RequestHeaders(), Temperature: c.Temperature, MaxTokensField: c.MaxTokensField, Defaults: c.Defaults(), Log: t.o.Log})
 		if err != nil {
 			return nil, err
 		}
 		es, behind = []infer.Engine{h}, true
+	}
+	named := !c.TakesUnnamed()
+	if m.embedding {
+		endpoints = orAll(c.Endpoints, []string{task.EndpointEmbeddings})
+		// The other engines also answer embedding tasks without a model, with vectors of another kind.
+		named = named || c.Default == nil && len(t.o.Settings().Engines) > 1
+	}
+	aliases := slices.DeleteFunc(slices.Clone(c.Aliases), func(a string) bool { return a == model.id })
+	if model.hubName != "" && model.hubName != model.id && !slices.Contains(aliases, model.hubName) {
+		aliases = append(aliases, model.hubName)
 	}
 	var price infer.Price
 	if c.Cost != nil {
 		price = infer.Price{Input: c.Cost.Input, Output: c.Cost.Output}
 	}
 	for _, e := range es {
-		m.engines = append(m.engines, actors.Engine{Engine: infer.WithAliases(e, c.Aliases), Endpoints: endpoints, Named: !c.TakesUnnamed(), Price: price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
+		m.engines = append(m.engines, actors.Engine{Engine: infer.WithAliases(e, aliases), Endpoints: endpoints, Named: named, Price: price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
 	}
 	return m, nil
 }
@@ -101,7 +124,7 @@ func (m *instance) ids() []string {
 func (t *Table) Open(node string) (all []actors.Engine, err error) {
 	t.node = node
 	for _, d := range definitions(t.o.Settings()) {
-		m, err := t.makeEngine(&d.cfg, d.name)
+		m, err := t.makeEngine(t.ctx, &d.cfg, d.name, &entry{name: d.name})
 		if err != nil {
 			return nil, err
 		}
@@ -124,38 +147,6 @@ func orAll(some, all []string) []string {
 	return some
 }
 
-// newPool makes the workers of an embedded engine: what it does not say is as the settings of model have it.
-func (t *Table) newPool(c *config.EngineConfig, name string) (*process.Pool, error) {
-	m := t.o.Config.Model
-	path, id := cmp.Or(c.Path, m.Path), ""
-	if len(c.Models) > 0 {
-		id = c.Models[0]
-	}
-	if path == "" {
-		if t.o.Shipped.GGUF == nil {
-			return nil, fault.New(fault.Invalid, "config", "model.path", "is empty, and this program contains no model").WithRemedy("name a GGUF file")
-		}
-		var err error
-		if path, err = t.unpackModel(); err != nil {
-			return nil, err
-		}
-		if id == "" {
-			id = t.o.Shipped.Name
-		}
-	}
-	o := t.poolOptions(c, name)
-	o.Binary, o.Model, o.ModelID, o.Threads = m.Worker, path, id, m.Threads
-	o.Workers, o.Slots, o.Ctx = cmp.Or(c.Workers, m.Workers), cmp.Or(c.Slots, m.Slots), cmp.Or(c.Ctx, m.Ctx)
-	return process.NewPool(o)
-}
-
-// poolOptions are what all of a node's children have in common.
-func (t *Table) poolOptions(c *config.EngineConfig, name string) process.Options {
-	m := t.o.Config.Model
-	return process.Options{Name: name, GPU: c.GPU, Limits: c.Limits.Limits(), Timeout: c.Timeout, Temperature: c.Temperature, MaxTokensField: c.MaxTokensField, LoadTimeout: m.LoadTimeout, HangAfter: m.HangAfter, StopTimeout: m.StopTimeout, PassEnv: m.PassEnv,
-		Backoff: backoff.Exponential{Min: m.RestartDelay, Max: m.RestartMax, Jitter: 0.5}, Log: t.o.Log}
-}
-
 // unpackModel puts the shipped model where a worker can map it, once for each version.
 func (t *Table) unpackModel() (string, error) {
 	sum := sha256.Sum256(t.o.Shipped.GGUF)
@@ -174,15 +165,23 @@ func (t *Table) unpackModel() (string, error) {
 }
 
 func (t *Table) Status() []api.EngineStatus {
-	children := map[string]process.Status{}
-	for _, p := range t.Pools() {
-		for _, c := range p.Children() {
+	children, plans := map[string]process.Status{}, map[string]string{}
+	for _, m := range t.all() {
+		if m.pool == nil {
+			continue
+		}
+		for _, c := range m.pool.Children() {
 			children[c.Name()] = c.Status()
+			if m.plan != nil {
+				plans[c.Name()] = m.plan.String()
+			}
 		}
 	}
 	var all []api.EngineStatus
 	for _, e := range t.sys.Engines() {
-		all = append(all, engineStatus(e, children[e.Name]))
+		s := engineStatus(e, children[e.Name])
+		s.Plan = plans[e.Name]
+		all = append(all, s)
 	}
 	return all
 }
@@ -194,20 +193,6 @@ func (t *Table) states() map[string]api.EngineStatus {
 		states[s.Name] = s
 	}
 	return states
-}
-
-// newCommandPool makes the processes of a command.
-func (t *Table) newCommandPool(c *config.EngineConfig, name string, limit int) (*process.Pool, error) {
-	cmd, err := c.ParsedCommand()
-	if err != nil {
-		return nil, err
-	}
-	o := t.poolOptions(c, name)
-	o.Command, o.Model, o.Workers, o.Slots, o.Ctx = cmd, c.Path, c.Workers, cmp.Or(c.Slots, limit), c.Ctx
-	if len(c.Models) > 0 {
-		o.ModelID = c.Models[0]
-	}
-	return process.NewPool(o)
 }
 
 // mayStart refuses a command that came over the API, unless this node's configuration lets it: whoever may name a command, or the environment of

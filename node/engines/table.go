@@ -46,6 +46,9 @@ type Table struct {
 	coming      map[string]*arrival // engines that Configure has started
 	last        map[string]int      // newest version of engines that Configure has removed
 
+	planning sync.Mutex  // held while an embedded engine is planned
+	planned  []*instance // embedded engines, also those that are starting or kept for a rollback
+
 	joining sync.Mutex // held while a loaded engine begins to take work: the next one sees what this one takes
 	mu      sync.Mutex
 	entries []*entry
@@ -80,7 +83,8 @@ type entry struct {
 	former     *former
 	canary     *canary // tried beside live
 	change     *wire.EngineChange
-	lost       []string // by the change that is under way
+	cancel     context.CancelFunc // ends the change that is under way
+	lost       []string           // by the change that is under way
 }
 
 // former is what an entry was before.
@@ -207,7 +211,8 @@ func (t *Table) find(name string) (*entry, error) {
 		if e.name == name {
 			return e, nil
 		}
-		if slices.Contains(e.cfg.Models, name) || slices.Contains(e.cfg.Aliases, name) {
+		fromHub := name != "" && (e.cfg.Path == name || e.live != nil && e.live.hubName == name)
+		if slices.Contains(e.cfg.Models, name) || slices.Contains(e.cfg.Aliases, name) || fromHub {
 			others = append(others, e)
 		}
 	}
@@ -229,9 +234,11 @@ func (t *Table) begin(e *entry, what string, do func(context.Context) error) err
 		return fault.New(fault.Conflict, "node.engines", e.name, "another change is in progress: %s", e.change.What).WithRemedy("wait until it is complete: autoglm model list shows the progress")
 	}
 	change := &wire.EngineChange{ID: fmt.Sprintf("%s-%d", what, t.o.Now().UnixNano()), What: what, State: changeRuns, At: t.o.Now()}
-	e.change, e.lost = change, nil
+	ctx, cancel := context.WithCancel(t.ctx)
+	e.change, e.lost, e.cancel = change, nil, cancel
 	t.wg.Go(func() {
-		err := do(t.ctx)
+		defer cancel()
+		err := do(ctx)
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		done := *change // readers have the one before
@@ -252,7 +259,7 @@ func (t *Table) comeUp(ctx context.Context, e *entry, cfg *config.EngineConfig, 
 	if err := t.mayStart(cfg); err != nil { // a former one may be of a time when it was allowed
 		return nil, err
 	}
-	m, err := t.makeEngine(cfg, engineName(e.name, version))
+	m, err := t.makeEngine(ctx, cfg, engineName(e.name, version), e) // load_timeout does not cover a download
 	if err != nil {
 		return nil, err
 	}

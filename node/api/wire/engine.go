@@ -1,22 +1,26 @@
 package wire
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
 
 // EngineSpec is what an engine is: a model's file that the node starts processes for, a server that it starts, or a URL.
 type EngineSpec struct {
-	Path        string            `json:"path,omitempty" maxLength:"4096" doc:"Absolute path of a GGUF file on the node's machine. With preset or command, the model file or folder for that server."`
+	Path        string            `json:"path,omitempty" maxLength:"4096" doc:"The model: OWNER/REPO[:QUANT] or its URL on a hub, which the node downloads, or the absolute path of a GGUF file or a folder on the node's machine. vllm and sglang get the name or folder as it is."`
 	Preset      string            `json:"preset,omitempty" maxLength:"64" doc:"Server that the node starts: llama-server, vllm or sglang. model.allowed_commands must permit it."`
 	Command     []string          `json:"command,omitempty" maxItems:"256" doc:"Program and arguments of another server, as templates. model.allowed_commands must contain any."`
+	Args        []string          `json:"args,omitempty" maxItems:"256" doc:"Further arguments of the preset or command. Unless model.allowed_commands contains any, only flags that tune a preset are allowed."`
 	Env         map[string]string `json:"env,omitempty" doc:"Additional environment variables for a preset or command. Their values are not shown."`
 	URL         string            `json:"url,omitempty" maxLength:"2048" doc:"URL of an engine with an OpenAI-compatible API, instead of path: http(s)://host[:port][/v1] or unix:///path."`
-	Models      []string          `json:"models,omitempty" maxItems:"64" doc:"With path: the one name of the model; empty: the engine's name. With url: the models that it serves; empty: the engine is asked."`
+	Models      []string          `json:"models,omitempty" maxItems:"64" doc:"With path: the one name of the model; empty: its name on the hub, or else the engine's name. With url: the models that it serves; empty: the engine is asked."`
 	Aliases     []string          `json:"aliases,omitempty" maxItems:"64" doc:"Additional names for its first model."`
 	Default     *bool             `json:"default,omitempty" doc:"Whether the engine takes tasks without a model. Default for a new engine: only if no other engine of the node does so for chat completions."`
 	Endpoints   []string          `json:"endpoints,omitempty" maxItems:"16"`
-	GPU         string            `json:"gpu,omitempty" maxLength:"1024" doc:"CUDA_VISIBLE_DEVICES of its processes."`
-	Workers     int               `json:"workers,omitempty" doc:"Number of processes; 0: model.workers."`
-	Slots       int               `json:"slots,omitempty" doc:"Parallel requests for each process; 0: model.slots."`
-	Ctx         int               `json:"ctx,omitempty" doc:"Context size in tokens, for prompt and answer; 0: model.ctx."`
+	GPU         string            `json:"gpu,omitempty" maxLength:"1024" doc:"CUDA_VISIBLE_DEVICES of its processes. none: use only processors."`
+	Workers     int               `json:"workers,omitempty" doc:"Number of processes; 0: model.workers, or as the node plans."`
+	Slots       int               `json:"slots,omitempty" doc:"Parallel requests for each process; 0: model.slots, or as the node plans."`
+	Ctx         int               `json:"ctx,omitempty" doc:"Context size in tokens, for prompt and answer; 0: model.ctx, or as the node plans."`
 	Limits      *EngineLimits     `json:"limits,omitempty" doc:"Resource limits of each process."`
 	Cost        *EngineCost       `json:"cost,omitempty" doc:"Price of a million tokens, in any currency."`
 	Concurrency int               `json:"concurrency,omitempty" doc:"Maximum number of parallel requests; 0: the slots of all processes, or 16 for a URL."`
@@ -27,6 +31,10 @@ type EngineSpec struct {
 	HeadersEnv     map[string]string `json:"headers_env,omitempty" doc:"Additional HTTP headers whose values are in environment variables of the node. The names of the variables must start with ENGINE_."`
 	Temperature    string            `json:"temperature,omitempty" maxLength:"16" doc:"Temperature for tasks without one: a number from 0 to 2, omit to send none, or default: 0, or none if the engine refuses 0."`
 	MaxTokensField string            `json:"max_tokens_field,omitempty" maxLength:"32" doc:"Name of the engine's parameter for max_tokens: max_tokens or max_completion_tokens. Empty: detected."`
+
+	MaxTokens       int                        `json:"max_tokens,omitempty" doc:"Maximum number of answer tokens for tasks that set none. 0: the engine decides."`
+	ReasoningEffort string                     `json:"reasoning_effort,omitempty" maxLength:"16" doc:"How much the model thinks for tasks that do not say: none, minimal, low, medium, high, xhigh or max."`
+	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of each request. The params of a task replace them one by one."`
 }
 
 // EngineCost is the price of a million tokens.
@@ -123,6 +131,16 @@ type EngineChange struct {
 	At    time.Time `json:"at"`
 	Ended time.Time `json:"ended,omitzero"`
 	Lost  []string  `json:"lost,omitempty" doc:"Models that no engine of this node serves any more after the change. default means tasks without a model."`
+
+	Pull *EnginePull `json:"pull,omitempty" doc:"Progress of the download of the model. Missing if there is none at the moment."`
+}
+
+// EnginePull is the progress of a download by a node.
+type EnginePull struct {
+	Model string `json:"model"`
+	Stage string `json:"stage" doc:"waiting (for another pull of this model), verifying, downloading or converting."`
+	Done  int64  `json:"done_bytes" doc:"Bytes of this stage that are complete."`
+	Total int64  `json:"total_bytes"`
 }
 
 // Engines answers GET /v1/engines, and every change with the engines that it concerns.

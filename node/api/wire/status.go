@@ -57,6 +57,7 @@ type Engine struct {
 	Circuit   string    `json:"circuit,omitempty" enum:"closed,open,half-open" doc:"open: the engine gets no tasks for a while because its requests kept failing. half-open: it gets one task as a test."`
 	Refuses   bool      `json:"refuses,omitempty" doc:"The engine refuses requests at the moment: it is overloaded, or its quota or credit is used up. Its tasks wait, and one at a time is tried."`
 	Aliases   []string  `json:"aliases,omitempty" doc:"Additional names of its model from the configuration."`
+	Plan      string    `json:"plan,omitempty" doc:"How the node runs the model of an embedded engine: GPUs, workers, threads, slots, context and estimated memory."`
 }
 
 // Disk is how full the disk below the data directory is.

@@ -10,8 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/process"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/wire"
+	"github.com/open-autoglm/autoglm/node/engines"
+	"github.com/open-autoglm/autoglm/node/hub"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -55,8 +58,7 @@ func TestSettings(t *testing.T) {
 		"a slip":           {checkSettings(settings(same), []string{"AUTOGLM_DATADIR"}, nil, roomy), []string{"warning the environment variable AUTOGLM_DATADIR → AUTOGLM_DATA_DIR"}},
 		"no setting":       {checkSettings(settings(same), []string{"AUTOGLM_QWERTZUIOP"}, nil, roomy), []string{"warning the environment variable AUTOGLM_QWERTZUIOP → unset"}},
 		"memory_limit":     {checkSettings(settings(func(c *node.Config) { c.MemoryLimit = 2 << 30 }), nil, nil, machine{Memory: 2 << 30}), []string{"warning memory_limit is 2GiB, but the node can use only 2 GiB → at most 1536MiB"}},
-		"a large model":    {checkSettings(settings(same), nil, nil, machine{Memory: 8 << 30, Model: 8 << 30}), []string{"warning the model file (8 GiB) → smaller model"}},
-		"a container":      {checkSettings(settings(func(c *node.Config) { c.Model.Workers = 64 }), nil, nil, roomy), []string{"warning the embedded engines use 64 threads, but the node can use only 4 processors → --workers 4"}},
+		"a container":      {checkSettings(settings(func(c *node.Config) { c.Model.Workers = 64 }), nil, nil, roomy), []string{"warning the embedded engines use 64 threads, but the node can use only 4 processors → so that the node plans"}},
 		"another engine":   {checkSettings(settings(func(c *node.Config) { c.Model.Workers, c.Engines[0].URL = 64, "http://gpu" }), nil, nil, roomy), []string{"ok valid"}},
 		"few files":        {checkSettings(settings(same), nil, nil, machine{OpenFiles: 1024}), []string{"warning the node can open only 1024 files → LimitNOFILE"}},
 		"nodes that agree": {checkAgreement(&wire.Cluster{}), nil},
@@ -64,6 +66,25 @@ func TestSettings(t *testing.T) {
 			[]string{"warning callback.attempts differs between nodes: 3 on b; 4 on a → autoglm config set callback.attempts=VALUE"}},
 		"nodes that differ": {checkAgreement(&wire.Cluster{Differences: []wire.Difference{{Setting: "model.name", Values: map[string]string{"a": "glm", "b": "", "c": "glm"}}}}),
 			[]string{`warning model.name differs between nodes: "" on b; glm on a, c → autoglm config set model.name`}},
+	})
+}
+
+func TestPlansAndGPUs(t *testing.T) {
+	plan := engines.Plan{Layout: process.Layout{Workers: 1, Threads: 2, Slots: 2, Ctx: 4096, Weights: 2e9}}
+	short := plan
+	short.Shortage = "the model needs 28.0 GB"
+	missing := fault.New(fault.NotFound, "gpu", "", "llama-server is not installed").WithRemedy("install it")
+	t.Setenv(hub.CacheEnv, t.TempDir())
+	judge(t, map[string]verdict{
+		"a plan":     {[]Finding{checkPlan("e", plan, nil)}, []string{"ok engine e: 1 worker with 2 threads, 2 slots of 4096 tokens, about 2.0 GB"}},
+		"too little": {[]Finding{checkPlan("e", short, nil)}, []string{"warning engine e: the model needs 28.0 GB → reduce workers"}},
+		"not pulled": {planFindings(t.Context(), settings(func(c *node.Config) { c.Model.Path = "owner/repo" })),
+			[]string{"warning engine embedded: the model owner/repo has not been pulled → autoglm model pull owner/repo"}},
+		"shipped":     {planFindings(t.Context(), settings(func(*node.Config) {})), nil},
+		"unused GPU":  {checkGPU("e", "AMD", false, false, missing), []string{"warning engine e does not use the GPU (AMD): llama-server is not → install it"}},
+		"gpu: none":   {checkGPU("e", "AMD", true, false, nil), []string{"ok engine e does not use the GPU (AMD), because it has gpu: none"}},
+		"tiny model":  {checkGPU("e", "AMD", false, true, nil), []string{"ok engine e does not use the GPU (AMD), because its model is too small"}},
+		"GPU is used": {checkGPU("e", "AMD", false, false, nil), nil},
 	})
 }
 

@@ -46,7 +46,7 @@ func Examine(ctx context.Context, o Options) Report {
 	add := func(name string, find func(context.Context) []Finding) { checks = append(checks, check{name, find}) }
 	if o.Here {
 		add("settings", func(context.Context) []Finding {
-			return checkSettings(o.Config, o.Unknown, o.Invalid, machineOf(o.Config, used))
+			return checkSettings(o.Config, o.Unknown, o.Invalid, machineOf(used))
 		})
 	}
 	if o.Here && o.Config != nil {
@@ -86,10 +86,13 @@ func Examine(ctx context.Context, o Options) Report {
 			return checkEnginesOf(v)
 		}
 		if o.Here && o.Config != nil {
-			return checkEngines(askEngines(ctx, o.Config, o.Worker))
+			return append(checkEngines(askEngines(ctx, o.Config, o.Worker)), planFindings(ctx, o.Config)...)
 		}
 		return nil
 	})
+	if o.Here && o.Config != nil {
+		add("engines", func(ctx context.Context) []Finding { return gpuFindings(ctx, o.Config) })
+	}
 	all := runAll(ctx, checks)
 	slices.SortStableFunc(all, func(a, b Finding) int { return slices.Index(order, a.Check) - slices.Index(order, b.Check) })
 	return reportOf(all)

@@ -83,10 +83,14 @@ func advise(text, keyEnv, otherwise string) (meaning, fix string) {
 // checkEnginesOf judges the engines that the nodes report.
 func checkEnginesOf(v *wire.Cluster) (found []Finding) {
 	count, healthy := 0, 0
+	var plans []Finding
 	for _, n := range v.Members {
 		for _, e := range n.Engines {
 			if e.Name == tool.HTTPName || e.Name == tool.WasmName { // they run steps in the node itself
 				continue
+			}
+			if name, first := strings.CutSuffix(e.Name, "-0"); first && e.Plan != "" { // all workers of an engine have its plan
+				plans = append(plans, ok("engine %s of node %s: %s", name, n.Name, e.Plan))
 			}
 			if count++; e.Healthy {
 				healthy++
@@ -109,5 +113,5 @@ func checkEnginesOf(v *wire.Cluster) (found []Finding) {
 			found[i].Level = Problem
 		}
 	}
-	return orOK(found, ok("healthy: %s", plural(count, "engine")))
+	return append(orOK(found, ok("healthy: %s", plural(count, "engine"))), plans...)
 }

@@ -242,18 +242,6 @@ func askEngine(ctx context.Context, c *node.Config, e *node.EngineConfig, worker
 	return h.Models(ctx)
 }
 
-// largestModel is the size of the largest model file of an embedded engine.
-func largestModel(c *node.Config) (bytes uint64) {
-	for _, e := range c.Engines {
-		if path := cmp.Or(e.Path, c.Model.Path); e.URL == node.EngineEmbedded && path != "" {
-			if st, err := os.Stat(path); err == nil {
-				bytes = max(bytes, uint64(st.Size()))
-			}
-		}
-	}
-	return bytes
-}
-
 func unusable(crt, key string, err error) error {
 	return fault.New(fault.Invalid, "doctor", "http.tls_cert", "%s and %s cannot be used: %w", crt, key, err).WithRemedy("name a PEM file with a certificate and one with its private key, readable by the node's user")
 }

@@ -13,8 +13,6 @@ import (
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
-
-	"github.com/open-autoglm/autoglm/node"
 )
 
 // kinds of file systems that checkDisk knows, by their magic numbers.
@@ -45,11 +43,8 @@ func clockOf() synchronised {
 }
 
 // machineOf tells what a process may use: pid, or this one if it is 0.
-func machineOf(c *node.Config, pid int) machine {
+func machineOf(pid int) machine {
 	m := machine{Processors: runtime.GOMAXPROCS(0)} // regards a limit of the cgroup
-	if c != nil {
-		m.Model = largestModel(c)
-	}
 	proc, err := procfs.NewDefaultFS()
 	if err != nil {
 		return m

@@ -39,7 +39,7 @@ func TestLowestLimit(t *testing.T) {
 }
 
 func TestMachine(t *testing.T) {
-	m := machineOf(nil, 0)
+	m := machineOf(0)
 	require.Positive(t, m.Memory)
 	require.Positive(t, m.Processors)
 	require.Positive(t, m.OpenFiles)

@@ -6,8 +6,6 @@ import (
 	"os"
 	"runtime"
 	"syscall"
-
-	"github.com/open-autoglm/autoglm/node"
 )
 
 func fileSystem(path string) (kind string, free uint64, err error) {
@@ -20,12 +18,6 @@ func fileSystem(path string) (kind string, free uint64, err error) {
 
 func clockOf() synchronised { return syncUnknown }
 
-func machineOf(c *node.Config, _ int) machine {
-	m := machine{Processors: runtime.GOMAXPROCS(0)}
-	if c != nil {
-		m.Model = largestModel(c)
-	}
-	return m
-}
+func machineOf(int) machine { return machine{Processors: runtime.GOMAXPROCS(0)} }
 
 func portOwner(string, string) (name string, pid int) { return "", 0 }

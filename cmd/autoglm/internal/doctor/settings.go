@@ -17,7 +17,6 @@ type machine struct {
 	Memory     uint64 // bytes: the machine's, or the limit of its cgroup; 0: not known
 	Processors int
 	OpenFiles  uint64 // limit; 0: not known
-	Model      uint64 // bytes of the largest model file of an embedded engine
 }
 
 const (
@@ -51,19 +50,16 @@ func checkMachine(c *node.Config, m machine) (found []Finding) {
 	if m.Memory > 0 && float64(limit) > memoryShare*float64(m.Memory) {
 		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("memory_limit is %v, but the node can use only %s", c.MemoryLimit, size(m.Memory)),
 			Meaning: "The system may end the node before it frees memory.", Fix: fmt.Sprintf("set memory_limit to at most %v", node.Size(m.Memory/4*3>>20<<20))})
-	} else if m.Memory > 0 && limit+m.Model > m.Memory {
-		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("the model file (%s) and memory_limit (%v) need more than the %s that the node can use", size(m.Model), c.MemoryLimit, size(m.Memory)),
-			Meaning: "The engine reads parts of the model from disk for each answer, which is very slow.", Fix: "use a smaller model or a machine with more memory"})
 	}
 	workers := 0
 	for _, e := range c.Engines {
-		if e.URL == node.EngineEmbedded {
-			workers += cmp.Or(e.Workers, c.Model.Workers) * c.Model.Threads
+		if explicit := cmp.Or(e.Workers, c.Model.Workers); e.URL == node.EngineEmbedded && explicit+c.Model.Threads > 0 {
+			workers += max(explicit, 1) * max(c.Model.Threads, 1)
 		}
 	}
 	if workers > m.Processors && m.Processors > 0 {
 		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("the embedded engines use %s, but the node can use only %s", plural(workers, "thread"), plural(m.Processors, "processor")),
-			Meaning: "The threads wait for each other, and answers become slower.", Fix: fmt.Sprintf("set model.workers to %d (--workers %d) and model.threads to 1", m.Processors, m.Processors)})
+			Meaning: "The threads wait for each other, and answers become slower.", Fix: "remove the settings workers and threads, so that the node plans them"})
 	}
 	if m.OpenFiles > 0 && m.OpenFiles < openFilesMin {
 		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("the node can open only %d files", m.OpenFiles), Meaning: "With many clients or much data, it refuses connections or stops.",
