@@ -28,9 +28,10 @@ type file struct {
 
 // Limits for a template from an unknown source, in addition to those of package jinja.
 const (
-	// A prompt has at most addedBytesMax + growthMax × the bytes of its messages, because the
-	// tokenizer needs much more time and memory for each byte than the template.
-	addedBytesMax = 1 << 20
+	// A template may add to a prompt and to each message, and repeat the text of a request. More is
+	// refused, because the time of some tokenizers grows with the square of the length.
+	addedBytesMax = 64 << 10
+	turnBytesMax  = 256
 	growthMax     = 4
 	// renderingsMax is how many requests render at once. Each may use all the memory that jinja allows.
 	renderingsMax = 2
@@ -132,7 +133,7 @@ func withoutSystem(messages []Message) (out []Message) {
 func (t *file) render(messages []Message, options Options) (jinja.Text, error) {
 	turns, size := make([]any, len(messages)), addedBytesMax
 	for i, m := range messages {
-		size += growthMax * len(m.Text)
+		size += turnBytesMax + growthMax*len(m.Text)
 		var content any = jinja.User(m.Text)
 		if t.parts {
 			content = []any{jinja.NewDict("type", "text", "text", content)}
@@ -142,7 +143,7 @@ func (t *file) render(messages []Message, options Options) (jinja.Text, error) {
 	vars := map[string]any{}
 	for name, value := range options.Variables {
 		if text, ok := value.(string); ok {
-			value = jinja.User(text)
+			value, size = jinja.User(text), size+growthMax*len(text)
 		}
 		vars[name] = value
 	}

@@ -15,14 +15,20 @@ type Documents struct {
 	Prefix, Suffix []int32 // the model expects them around each text, such as [CLS] and [SEP]
 }
 
-// tokens returns the tokens of a text. If limit is positive, the end of the text is cut so that
-// there are at most that many, but one token of the text always stays.
-func (d Documents) tokens(text string, limit int) []int32 {
-	tokens := d.Tokenize(text)
-	if limit > 0 {
-		tokens = tokens[:min(len(tokens), max(1, limit-len(d.Prefix)-len(d.Suffix)))]
+// lookahead is how many tokens must follow a token before the rest of a text cannot change it.
+const lookahead = 128
+
+// tokens returns the first tokens of a text, at most limit with the prefix and the suffix, and
+// whether the text has more. One token of the text always stays. Only as much of a long text is
+// tokenized as is needed, because the time of some tokenizers grows with the square of the length.
+func (d Documents) tokens(text string, limit int) (tokens []int32, cut bool) {
+	room := max(1, limit-len(d.Prefix)-len(d.Suffix))
+	for size := 8 * (room + lookahead); ; size *= 2 {
+		tokens = d.Tokenize(text[:min(size, len(text))])
+		if size >= len(text) || len(tokens) > room+lookahead {
+			return slices.Concat(d.Prefix, tokens[:min(len(tokens), room)], d.Suffix), len(tokens) > room
+		}
 	}
-	return slices.Concat(d.Prefix, tokens, d.Suffix)
 }
 
 // embeddings answers with one vector of length 1 for each text.
@@ -34,22 +40,20 @@ func (s *Server) embeddings(m *Model, w http.ResponseWriter, r *http.Request) er
 	if err := errors.Join(m.serves(q.Model), q.check()); err != nil {
 		return err
 	}
-	context, limit := m.Engine.Context(), 0
-	if q.Truncate != nil {
-		if limit = min(*q.Truncate, context); limit < 0 {
-			limit = context
-		}
+	limit := m.Engine.Context()
+	if q.Truncate != nil && *q.Truncate > 0 {
+		limit = min(limit, *q.Truncate)
 	}
 	inputs, total := make([][]int32, len(q.Input)), 0
 	for i, text := range q.Input {
-		inputs[i] = m.Documents.tokens(text, limit)
-		switch n := len(inputs[i]); {
-		case text == "" || n == 0:
+		var cut bool
+		switch inputs[i], cut = m.Documents.tokens(text, limit); {
+		case text == "" || len(inputs[i]) == 0:
 			return invalid("input", "input %d is empty", i)
-		case n > context:
+		case cut && q.Truncate == nil:
 			return refused(http.StatusBadRequest, "invalid_request_error", "context_length_exceeded", "input",
-				"This model's maximum context length is %d tokens. However, input %d has %d tokens. "+
-					"Split the text, or set truncate_prompt_tokens to -1 to embed only its beginning.", context, i, n)
+				"This model's maximum context length is %d tokens. However, input %d has more. "+
+					"Split the text, or set truncate_prompt_tokens to -1 to embed only its beginning.", limit, i)
 		}
 		total += len(inputs[i])
 	}

@@ -202,7 +202,7 @@ func TestEmbeddingModel(t *testing.T) {
 	long := `{"input":["a","` + strings.Repeat("x", 127) + `"]`
 	status, out, _ = post(t, h, "/v1/embeddings", long+`}`)
 	require.Equal(t, 400, status)
-	require.Contains(t, dig(out, "error", "message"), "input 1 has 129 tokens")
+	require.Contains(t, dig(out, "error", "message"), "128 tokens. However, input 1 has more")
 	require.Len(t, got, 2, "nothing of a refused request is computed")
 	_, out, _ = post(t, h, "/v1/embeddings", long+`,"truncate_prompt_tokens":-1}`)
 	require.EqualValues(t, 3+128, dig(out, "usage", "prompt_tokens"))
@@ -214,6 +214,19 @@ func TestEmbeddingModel(t *testing.T) {
 		require.Equal(t, 400, status)
 		require.Contains(t, dig(out, "error", "message"), "is an embedding model")
 	}
+}
+
+func TestOnlyTheStartOfALongDocumentIsTokenized(t *testing.T) {
+	longest := 0
+	d := Documents{Tokenize: func(text string) []int32 {
+		longest = max(longest, len(text))
+		return make([]int32, strings.Count(text, "x"))
+	}}
+	tokens, cut := d.tokens(strings.Repeat("x", 1<<20), 10)
+	require.Equal(t, []any{10, true}, []any{len(tokens), cut})
+	require.Less(t, longest, 4096)
+	tokens, cut = d.tokens(strings.Repeat(" ", 1<<20)+"xx", 10)
+	require.Equal(t, []any{2, false}, []any{len(tokens), cut})
 }
 
 func TestHealthOfAStalledEngine(t *testing.T) {
@@ -282,7 +295,7 @@ func TestFaults(t *testing.T) {
 		{"/v1/embeddings", `{"input":[]}`, 400, "invalid_value", "input", "1 to 256"},
 		{"/v1/embeddings", `{"input":""}`, 400, "invalid_value", "input", "empty"},
 		{"/v1/embeddings", `{"input":"x","dimensions":3}`, 400, "unsupported_parameter", "dimensions", "width"},
-		{"/v1/embeddings", `{"input":"` + strings.Repeat("x", 129) + `"}`, 400, "context_length_exceeded", "input", "input 0 has 129"},
+		{"/v1/embeddings", `{"input":"` + strings.Repeat("x", 129) + `"}`, 400, "context_length_exceeded", "input", "input 0 has more"},
 		{"/v1/embeddings", `{"input":"x","truncate_prompt_tokens":0}`, 400, "invalid_value", "truncate_prompt_tokens", "at least 1"},
 		{"/nowhere", `{}`, 404, "unknown_url", nil, "POST /nowhere"},
 	} {

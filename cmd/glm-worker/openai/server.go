@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -194,7 +195,7 @@ func (s *Server) tokenize(m *Model, w http.ResponseWriter, r *http.Request) erro
 	case m.Chat == nil && q.Messages != nil:
 		return unsupported("messages", "this is an embedding model; send a prompt")
 	case m.Chat == nil:
-		tokens = m.Documents.tokens(q.Prompt, 0)
+		tokens = slices.Concat(m.Documents.Prefix, m.Documents.Tokenize(q.Prompt), m.Documents.Suffix)
 	case q.Messages == nil:
 		tokens = m.Chat.Text(q.Prompt)
 	default:
