@@ -102,7 +102,7 @@ func (t *file) Encode(messages []Message, options Options) (Prompt, error) {
 	var raised jinja.Raised
 	switch {
 	case errors.As(err, &raised):
-		return Prompt{}, fmt.Errorf("the model's chat template refuses these messages: %s", raised)
+		return Prompt{}, fmt.Errorf("the model's chat template refuses these messages: %w", raised)
 	case err != nil:
 		return Prompt{}, unusable(err)
 	}

@@ -256,7 +256,8 @@ func TestLimitsOfValues(t *testing.T) {
 		"{% for i in range(2100) %}{% set n.a = [n.a] %}{% endfor %}",
 	} {
 		for _, use := range []string{
-			"x == x", "x != x", "x in [x]", "x is eq(x)", "[x, x]|unique|length", "[x].count(x)", "[x].index(x)", "[x]|select('in', [x])|length",
+			"x == x", "x != x", "x in [x]", "x is eq(x)", "[x, x]|unique|length", "[x].count(x)", "[x].index(x)",
+			"[x]|select('in', [x])|length",
 			"x", "x|tojson", "x|string", "x ~ ''", "[x]|join", "'%s' % [x]", "'{}'.format(x)", "x|upper", "loop.changed(x)", "[1][x]",
 		} {
 			template := "{% set n = namespace(a=1) %}" + value + "{% for x in [n.a, n.a] %}{{ " + use + " }}{% endfor %}"

@@ -245,7 +245,8 @@ func (m *Model) tokenize(text string, affixes bool) []int32 {
 	defer C.free(unsafe.Pointer(c))
 	for size := len(text) + 4; ; { // enough, unless the tokenizer expands characters
 		out := make([]int32, size)
-		n := C.llama_tokenize(m.vocab, c, C.int32_t(len(text)), (*C.int32_t)(unsafe.Pointer(&out[0])), C.int32_t(size), C.bool(affixes), false)
+		n := C.llama_tokenize(m.vocab, c, C.int32_t(len(text)), (*C.int32_t)(unsafe.Pointer(&out[0])),
+			C.int32_t(size), C.bool(affixes), false)
 		if n >= 0 || n == math.MinInt32 {
 			return out[:max(0, int(n))]
 		}

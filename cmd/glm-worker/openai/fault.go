@@ -100,7 +100,8 @@ func badJSON(err error) error {
 	case errors.As(err, &large), errors.As(err, &told):
 		return err
 	case errors.As(err, &kind):
-		field := strings.NewReplacer("common.", "", "thinkingFields.", "").Replace(kind.Field) // where a Go struct is embedded nobody need know
+		// The path names embedded Go structs, which are not part of the JSON.
+		field := strings.NewReplacer("common.", "", "thinkingFields.", "").Replace(kind.Field)
 		return invalid(field, "%s must be %s, not a %s", field, kindName(kind.Type.Kind()), kind.Value)
 	}
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {

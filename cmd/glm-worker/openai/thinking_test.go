@@ -49,7 +49,8 @@ func TestThinkingIsNoPartOfTheContent(t *testing.T) {
 	}
 
 	w := httptest.NewRecorder()
-	s.ServeHTTP(w, httptest.NewRequest("POST", "/v1/chat/completions", strings.NewReader(request+`,"reasoning_effort":"low","stream":true}`)))
+	body := request + `,"reasoning_effort":"low","stream":true}`
+	s.ServeHTTP(w, httptest.NewRequest("POST", "/v1/chat/completions", strings.NewReader(body)))
 	streamed := map[string]string{}
 	for line := range strings.Lines(w.Body.String()) {
 		var chunk struct {
