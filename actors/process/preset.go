@@ -90,7 +90,14 @@ func PresetArgs(name, gpu string, names, args []string) (all []string) {
 	if parser := reasoningParser(name, names); parser != "" && !HasFlag(args, "--reasoning-parser") {
 		all = append(all, "--reasoning-parser", parser)
 	}
-	return append(all, args...)
+	for _, arg := range args {
+		if flag, value, joined := strings.Cut(arg, "="); joined && name == LlamaServer && strings.HasPrefix(flag, "-") {
+			all = append(all, flag, value) // llama-server does not read --flag=value
+		} else {
+			all = append(all, arg)
+		}
+	}
+	return all
 }
 
 // HasFlag reports whether args contain one of flags, also as --flag=value or with _ for -.

@@ -18,7 +18,7 @@ func TestPresetArgs(t *testing.T) {
 		{VLLM, "", "Qwen/Qwen3-4B-Instruct-2507 qwen3-fast", "", ""},
 		{VLLM, "", "zai-org/GLM-4-9B-0414 glm-9b glm-5b glm4", "", ""},
 		{VLLM, "0,1", "openai/gpt-oss-20b", "--pipeline_parallel_size=2 --reasoning-parser own", "--pipeline_parallel_size=2 --reasoning-parser own"},
-		{LlamaServer, "0,1", "GLM-4.7-Flash.gguf", "-ngl 20", "-ngl 20"},
+		{LlamaServer, "0,1", "GLM-4.7-Flash.gguf", "--threads=2 --override-kv a=int:1", "--threads 2 --override-kv a=int:1"},
 		{LlamaServer, NoGPU, "", "", "--device none"},
 	} {
 		got := PresetArgs(c.preset, c.gpu, strings.Fields(c.names), strings.Fields(c.args))

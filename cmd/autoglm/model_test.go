@@ -1,12 +1,15 @@
 package main
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
@@ -16,6 +19,39 @@ func TestAModelListIsWholeInAFile(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, writeEngines(&b, &wire.Engines{Engines: []wire.EngineEntry{{Name: "e", Reason: why}}}))
 	require.Contains(t, b.String(), why)
+}
+
+func TestEngineNameFor(t *testing.T) {
+	for model, want := range map[string]string{
+		"sentence-transformers/all-MiniLM-L6-v2":              "all-minilm-l6-v2",
+		"unsloth/GLM-4.7-Flash-GGUF:Q4_K_M":                   "glm-4-7-flash-gguf-q4_k_m",
+		"https://huggingface.co/a/b/tree/main":                "b",
+		"https://hf.co/a/b/resolve/main/c.gguf?download=true": "c",
+		"./models/_own/":               "own",
+		"/models/模型.gguf":              "model",
+		"a/" + strings.Repeat("x", 90): strings.Repeat("x", 63),
+	} {
+		require.Equal(t, want, engineNameFor(model), model)
+	}
+}
+
+func TestEngineFlagsApplyToConfiguredEngines(t *testing.T) {
+	load := func(args string) (node.Config, error) {
+		var from settingsFrom
+		cmd := &cobra.Command{}
+		from.flags(cmd)
+		require.NoError(t, cmd.ParseFlags(strings.Fields(args)))
+		c, _, err := from.load(cmd.Flags())
+		return c, err
+	}
+	c, err := load("--engine embedded --engine http://h --engine echo --gpu none --max-tokens 9 --temperature 1 --reasoning-effort low --param top_k=20")
+	require.NoError(t, err)
+	remote := node.EngineConfig{URL: "http://h", MaxTokens: 9, Temperature: "1", ReasoningEffort: "low", Params: map[string]json.RawMessage{"top_k": []byte("20")}}
+	embedded := remote
+	embedded.URL, embedded.GPU = "embedded", "none"
+	require.Equal(t, []node.EngineConfig{embedded, remote, {URL: "echo"}}, c.Engines)
+	_, err = load("--reasoning-effort much")
+	require.ErrorContains(t, err, "reasoning_effort")
 }
 
 func TestOutcomesOfEngineChanges(t *testing.T) {

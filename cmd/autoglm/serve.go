@@ -14,6 +14,7 @@ import (
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/clock"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/model"
 	"github.com/open-autoglm/autoglm/node"
+	"github.com/open-autoglm/autoglm/node/hub"
 )
 
 // serveKeys maps the flags of serve to settings.
@@ -25,7 +26,7 @@ var serveKeys = map[string]string{
 }
 
 // notSettings are environment variables of other commands and of tests.
-var notSettings = []string{cli.ServerEnv, cli.KeyEnv, cli.KeyFileEnv, cli.TrustEnv, clock.Env}
+var notSettings = []string{cli.ServerEnv, cli.KeyEnv, cli.KeyFileEnv, cli.TrustEnv, clock.Env, hub.CacheEnv}
 
 func newServe(app *cli.App) *cobra.Command {
 	var from settingsFrom

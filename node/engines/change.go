@@ -2,6 +2,7 @@ package engines
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -79,6 +80,11 @@ func (t *Table) swap(name string, more wire.EngineSpec, percent int, keep time.D
 	old := config.SpecOf(&e.cfg)
 	if len(old.Models) == 0 && e.live != nil && (e.cfg.URL == config.EngineEmbedded || e.live.hubName != "") { // under the name that it has
 		old.Models = e.live.ids()
+	}
+	if path := t.o.Config.ModelPath(&e.cfg); path != e.cfg.Path { // the engine runs model.path, which stays unless the swap names a model
+		if old.Path, old.URL = path, ""; !config.IsHubName(path) {
+			old.Path, _ = filepath.Abs(path) // EngineOf refuses the empty path of an error
+		}
 	}
 	cfg, err := config.EngineOf(e.name, config.MergeSpecs(old, more))
 	if err == nil {

@@ -69,6 +69,7 @@ func UsableGPUs(ctx context.Context, m *config.ModelConfig, c *config.EngineConf
 
 // fit completes p with the layout for d. d.Memory is what the system reports as available.
 func (p Plan) fit(d process.Demand, others []Plan) (Plan, error) {
+	alone := d
 	host, device := p.reserved(others)
 	if d.Memory > 0 {
 		d.Memory = max(d.Memory-host, 1)
@@ -89,9 +90,16 @@ func (p Plan) fit(d process.Demand, others []Plan) (Plan, error) {
 			d.Memory += onGPU.Memory
 		}
 	}
-	if p.Layout, err = process.PlanLayout(d); err != nil && host > 0 {
-		return p, fault.New(fault.Invalid, "node.engines", "", "%s beside the node's other engines", fault.Plain(err)).
-			WithRemedy("unload an engine first (a swap needs memory for both models), or %s", fault.RemedyOf(err))
+	if p.Layout, err = process.PlanLayout(d); err != nil && len(others) > 0 {
+		for _, o := range others { // the memory that unloading them would free
+			if o.Started && !o.AllOnGPU && alone.Memory > 0 {
+				alone.Memory += o.Private
+			}
+		}
+		if _, refused := process.PlanLayout(alone); refused == nil {
+			return p, fault.New(fault.Invalid, "node.engines", "", "%s beside the node's other engines", fault.Plain(err)).
+				WithRemedy("unload an engine first, also instead of a swap, which runs both models; or %s", fault.RemedyOf(err))
+		}
 	}
 	if len(p.GPUs) > 0 {
 		p.Threads, p.Adaptive = 0, false

@@ -34,7 +34,7 @@ func TestPlanBesideOtherEngines(t *testing.T) {
 		"alone":                     {nil, nil, "2 slots of 4096"},
 		"the same file is running":  {nil, other("m", true, false), "2 slots of 4096"},
 		"another file is running":   {nil, other("x", true, false), "1 slot of 4096"},
-		"another file is starting":  {nil, other("x", false, false), "is available beside the node's other engines (unload an engine first"},
+		"another file is starting":  {nil, other("x", false, false), "is available beside the node's other engines (unload an engine first,"},
 		"another one is on a GPU":   {nil, other("x", false, true), "2 slots of 4096"},
 		"on a GPU":                  {gpu(12e9, false), nil, "llama-server on G: 1 worker, 5 slots of 4096"},
 		"the GPU is being filled":   {gpu(12e9, false), other("x", false, true), "llama-server on G: 1 worker, 2 slots of 4096"},

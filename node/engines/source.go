@@ -19,8 +19,10 @@ type source struct {
 	hubName string // OWNER/REPO[:QUANT], if the model comes from a hub
 }
 
-// pullLogEvery is the time between two log lines about a download.
-const pullLogEvery = 30 * time.Second
+const (
+	pullLogEvery    = 30 * time.Second // between two log lines about a download
+	pullLogBytesMin = 8 << 20          // smaller steps are over at once
+)
 
 // locate finds the model of an engine. It downloads a model that is missing, and shows the progress
 // in the running change of e. If e is nil, a missing model is an error.
@@ -65,7 +67,7 @@ func (t *Table) pull(ctx context.Context, reference string, e *entry) (hub.Model
 	defer t.showPull(e, nil)
 	return hub.Resolve(ctx, reference, hub.Options{Worker: t.o.Config.Model.Worker, Progress: func(p hub.Progress) {
 		t.showPull(e, &wire.EnginePull{Model: reference, Stage: string(p.Stage), Done: p.Done, Total: p.Total})
-		if now := t.o.Now(); now.Sub(logged) >= pullLogEvery {
+		if now := t.o.Now(); now.Sub(logged) >= pullLogEvery && p.Total >= pullLogBytesMin {
 			logged = now
 			t.o.Log.Info("model is being pulled", "engine", e.name, "model", reference, "stage", p.Stage,
 				"done", process.Gigabytes(p.Done), "of", process.Gigabytes(p.Total))
