@@ -38,6 +38,10 @@ check: build bin/outside-engine bin/collector npm python-sdks lint dist-test ## 
 chaos: build ## break a node and a cluster 40 times under load and judge what clients saw; a shorter one is in make test
 	@AUTOGLM_CHAOS_ROUNDS=$${AUTOGLM_CHAOS_ROUNDS:-40} AUTOGLM_CHAOS_NET=$${AUTOGLM_CHAOS_NET-auto} AUTOGLM_CHAOS_DISKS=$${AUTOGLM_CHAOS_DISKS-auto} go test -count=1 -v -timeout 60m -run 'TestKillTheNode|TestChaos' ./cmd/autoglm
 
+MODEL ?= HuggingFaceTB/SmolLM2-1.7B-Instruct
+quality: build ## right answers, memory and time of a real MODEL (SmolLM2-1.7B), which is downloaded; the smallest models are in make test
+	@AUTOGLM_QUALITY=$(MODEL) go test -count=1 -v -timeout 60m -run 'TestQuality' ./cmd/autoglm
+
 brokers: build ## MESSAGES (100000) through a source and a sink of each broker, while nodes and the broker are killed; BROKER=kafka for one; a shorter one is in make test
 	@AUTOGLM_MESSAGES=$(or $(MESSAGES),100000) go test -count=1 -v -timeout 120m -run 'TestKillNodesAndBroker/$(BROKER)' ./cmd/autoglm/internal/brokerstest
 

@@ -71,6 +71,8 @@ type session struct {
 	service  string // URL of the folder
 	node     string // address of the node
 	embedded bool
+	defaults bool   // The node has default settings, but for its address.
+	pid      int    // of the node
 	stop     func() // the node, nil where there is none
 }
 
@@ -174,16 +176,19 @@ func (s *session) serve(t *testing.T, command string) {
 		s.stop()
 	}
 	cmd := s.command(t, "exec "+command)
-	cmd.Env = append(cmd.Env, "AUTOGLM_HTTP_LISTEN="+s.node, "AUTOGLM_SHARDS=2", "AUTOGLM_TOOLS_ALLOWED_NETS=127.0.0.1", "AUTOGLM_TOOLS_WASM_DIR="+s.dir+"/srv/modules",
+	cmd.Env = append(cmd.Env, "AUTOGLM_HTTP_LISTEN="+s.node, "AUTOGLM_TOOLS_ALLOWED_NETS=127.0.0.1", "AUTOGLM_TOOLS_WASM_DIR="+s.dir+"/srv/modules",
 		"AUTOGLM_SOURCE_ALLOWED_DIRS="+s.dir+"/data", "AUTOGLM_SINK_ALLOWED_DIRS="+s.dir+"/srv/results")
-	if s.embedded {
-		cmd.Env = append(cmd.Env, "AUTOGLM_MODEL_WORKERS=1")
-	} else {
-		cmd.Env = append(cmd.Env, "AUTOGLM_ENGINES=echo")
+	switch {
+	case s.defaults:
+	case s.embedded:
+		cmd.Env = append(cmd.Env, "AUTOGLM_SHARDS=2", "AUTOGLM_MODEL_WORKERS=1")
+	default:
+		cmd.Env = append(cmd.Env, "AUTOGLM_SHARDS=2", "AUTOGLM_ENGINES=echo")
 	}
 	var log bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &log, &log
 	require.NoError(t, cmd.Start())
+	s.pid = cmd.Process.Pid
 	ended := make(chan struct{})
 	go func() { defer close(ended); _ = cmd.Wait() }()
 	s.stop = func() {

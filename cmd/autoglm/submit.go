@@ -111,7 +111,7 @@ func newSubmit(app *cli.App) *cobra.Command {
 	o.parameters.add(cmd)
 	f.StringVar(&o.deadline, "deadline", "", "`time` by which the task must have ended, like 2026-01-02T15:04:05Z, or it fails; UTC if it has no time zone")
 	f.StringVar(&o.notBefore, "not-before", "", "earliest start `time`, in the format of --deadline")
-	f.DurationVar(&o.timeout, "timeout", 0, "time limit of one attempt (default: the node's setting)")
+	f.DurationVar(&o.timeout, "timeout", 0, "time limit of one attempt (default: it continues while the engine makes progress)")
 	f.StringVar(&o.run, "run", "", "`name` of this run: lines without a task_id get the ids NAME-1, NAME-2, …, so that a repeated run creates no duplicates")
 	f.StringArrayVar(&o.metadata, "metadata", nil, "metadata of each task, as `KEY=VALUE`; repeatable")
 	f.BoolVarP(&o.wait, "wait", "w", false, "wait until the tasks have ended")
