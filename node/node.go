@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -122,7 +123,13 @@ type Option func(*Node)
 // WithModel gives the model that the embedded engine serves when model.path is
 // empty: its id, and the bytes of its GGUF file.
 func WithModel(name string, gguf []byte) Option {
-	return func(n *Node) { n.shipped = engines.Model{Name: name, GGUF: gguf} }
+	return func(n *Node) { n.shipped.Name, n.shipped.GGUF = name, gguf }
+}
+
+// WithModelScope gives the function that returns a warning for prompts that the model of WithModel
+// was not made for, and "" for others. format is the task's response_format, or nil.
+func WithModelScope(warning func(prompt string, format json.RawMessage) string) Option {
+	return func(n *Node) { n.shipped.Scope = warning }
 }
 
 // WithVersion is what /v1/status and the OpenAPI document show.

@@ -19,6 +19,8 @@ type Defaults struct {
 	// NoSchemaPrompt leaves the description of a task's JSON schema out of the messages. It is for
 	// models that were trained on fixed prompts, such as the shipped one.
 	NoSchemaPrompt bool
+	// Scope adds a warning to answers, also to those of whole requests. It may be nil.
+	Scope Scope
 }
 
 // Check returns an Invalid fault whose key is the invalid setting: max_tokens, reasoning_effort,

@@ -172,10 +172,18 @@ func (h *HTTP) Close() { h.client.CloseIdleConnections() }
 // Do sends one request, chat/completions unless it is a raw one, and waits for the whole answer. An Overloaded fault may
 // carry a pause: see RetryAfterOf.
 func (h *HTTP) Do(ctx context.Context, r *Request) (*Response, error) {
+	do := h.doChat
 	if r.Raw != nil {
-		return h.doRaw(ctx, r)
+		do = h.doRaw
 	}
-	return h.doChat(ctx, r)
+	res, err := do(ctx, r)
+	switch warning := h.o.Defaults.Scope.warning(r); {
+	case err == nil:
+		res.addWarning(warning)
+	case warning != "" && tooLong(err):
+		err = fmt.Errorf("%w; %s", err, warning)
+	}
+	return res, err
 }
 
 func (h *HTTP) doChat(ctx context.Context, r *Request) (*Response, error) {

@@ -92,10 +92,12 @@ func (v *victim) kill() {
 	_ = v.cmd.Wait() // "signal: killed"
 }
 
-// workers returns the pids of the node's engine children.
-func (v *victim) workers() (pids []int) {
+func (v *victim) workers() []int { return workersOf(v.t, v.cmd.Process.Pid) }
+
+// workersOf returns the pids of a node's engine children.
+func workersOf(t *testing.T, node int) (pids []int) {
 	procs, err := filepath.Glob("/proc/[0-9]*/stat")
-	require.NoError(v.t, err)
+	require.NoError(t, err)
 	for _, p := range procs {
 		b, err := os.ReadFile(p)
 		if err != nil {
@@ -103,9 +105,9 @@ func (v *victim) workers() (pids []int) {
 		}
 		s := string(b)
 		f := strings.Fields(s[strings.LastIndexByte(s, ')')+1:])
-		if len(f) > 1 && f[1] == strconv.Itoa(v.cmd.Process.Pid) && strings.Contains(s, "(glm-worker") {
+		if len(f) > 1 && f[1] == strconv.Itoa(node) && strings.Contains(s, "(glm-worker") {
 			pid, err := strconv.Atoi(filepath.Base(filepath.Dir(p)))
-			require.NoError(v.t, err)
+			require.NoError(t, err)
 			pids = append(pids, pid)
 		}
 	}

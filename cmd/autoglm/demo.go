@@ -7,14 +7,13 @@ import (
 
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/trial"
-	"github.com/open-autoglm/autoglm/cmd/glm-worker/model"
 	"github.com/open-autoglm/autoglm/node"
 )
 
 func newDemo(app *cli.App) *cobra.Command {
 	cfg := node.Default()
 	cfg.DataDir, cfg.HTTP.Listen, cfg.Log.Level = "", "127.0.0.1:0", "warn"
-	o := trial.Options{Node: []node.Option{node.WithModel(model.Name, model.GGUF), node.WithVersion(app.Version)}}
+	o := trial.Options{Node: nodeOptions(app.Version)}
 	cmd := &cobra.Command{
 		Use: "demo", Short: "Run a demonstration with the shipped model and tasks", Args: cobra.NoArgs,
 		Long: "Starts a temporary node, submits the shipped data-cleaning tasks to the embedded engine and compares the answers with the correct\n" +

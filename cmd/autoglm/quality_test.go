@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/procfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/node/hub/hubtest"
@@ -55,11 +54,14 @@ func TestQualityOfATable(t *testing.T) {
 			}
 		}
 		attempts, memory := sumOfMetric(t, http.DefaultClient, "http://"+s.node, `autoglm_attempts_total\{.*\}`), peakMemory(t, s.pid)
+		for _, pid := range workersOf(t, s.pid) {
+			memory += peakMemory(t, pid)
+		}
 		t.Logf("%d of %d right in %v, %d attempts, %.2f GB", right, len(rows), took.Round(time.Second), attempts-1, float64(memory)/1e9)
 		require.GreaterOrEqual(t, right, 45)
 		require.Equal(t, len(rows)+1, attempts, "no attempt has failed")
 		if strings.Contains(name, "SmolLM2") { // The limit is for models of up to 1.7B parameters.
-			require.Less(t, memory, uint64(5e9))
+			require.Less(t, memory, int64(5e9))
 		}
 		return took
 	}
@@ -85,10 +87,10 @@ func TestQualityOfEmbeddings(t *testing.T) {
 	began := time.Now()
 	s.embed(t, texts)
 	took, requests := time.Since(began), 0
-	for _, worker := range childrenOf(t, s.pid) {
-		args, err := worker.CmdLine()
+	for _, pid := range workersOf(t, s.pid) {
+		args, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		require.NoError(t, err)
-		socket := regexp.MustCompile(`--socket (\S+)`).FindStringSubmatch(strings.Join(args, " "))[1]
+		socket := regexp.MustCompile(`--socket\x00([^\x00]+)`).FindStringSubmatch(string(args))[1]
 		requests += sumOfMetric(t, socketClient(socket), "http://worker", `glm_worker_http_requests_total\{.*embeddings.*\}`)
 	}
 	t.Logf("%d texts in %v and %d requests", len(texts), took.Round(time.Second), requests)
@@ -115,27 +117,4 @@ func sumOfMetric(t *testing.T, client *http.Client, server, series string) (sum 
 		sum += n
 	}
 	return sum
-}
-
-func childrenOf(t *testing.T, pid int) (children []procfs.Proc) {
-	all, err := procfs.AllProcs()
-	require.NoError(t, err)
-	for _, p := range all {
-		if stat, err := p.Stat(); err == nil && stat.PPID == pid {
-			children = append(children, p)
-		}
-	}
-	return children
-}
-
-// peakMemory adds up the highest resident memory of a process and of each of its children.
-func peakMemory(t *testing.T, pid int) (bytes uint64) {
-	parent, err := procfs.NewProc(pid)
-	require.NoError(t, err)
-	for _, p := range append(childrenOf(t, pid), parent) {
-		status, err := p.NewStatus()
-		require.NoError(t, err)
-		bytes += status.VmHWM
-	}
-	return bytes
 }

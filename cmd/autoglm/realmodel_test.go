@@ -86,7 +86,7 @@ func (s *session) embed(t *testing.T, texts []string) (vectors [][]float64) {
 	}
 	s.write(t, "texts.jsonl", lines.String())
 	var batch struct{ ID string }
-	require.NoError(t, json.Unmarshal([]byte(s.output(t, "autoglm batch create texts.jsonl --wait -o json")), &batch))
+	require.NoError(t, json.Unmarshal([]byte(s.output(t, "autoglm batch create texts.jsonl --endpoint /v1/embeddings --wait -o json")), &batch))
 	s.output(t, "autoglm batch results "+batch.ID+" --out vectors.jsonl")
 	out, err := os.ReadFile(filepath.Join(s.dir, "vectors.jsonl"))
 	require.NoError(t, err)

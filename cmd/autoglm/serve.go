@@ -182,5 +182,10 @@ var extra []node.Option
 
 // serve runs a node until ctx ends or the node cannot go on.
 func serve(ctx context.Context, cfg node.Config, log *slog.Logger, version string) error {
-	return node.Run(ctx, cfg, log, append([]node.Option{node.WithModel(model.Name, model.GGUF), node.WithVersion(version)}, extra...)...)
+	return node.Run(ctx, cfg, log, append(nodeOptions(version), extra...)...)
+}
+
+// nodeOptions gives a node what is built into this program.
+func nodeOptions(version string) []node.Option {
+	return []node.Option{node.WithModel(model.Name, model.GGUF), node.WithModelScope(model.Warning), node.WithVersion(version)}
 }

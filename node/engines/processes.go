@@ -24,6 +24,7 @@ func (t *Table) makeEmbedded(ctx context.Context, m *instance, c *config.EngineC
 		o := t.poolOptions(c, name, model)
 		o.Binary, o.Workers, o.Slots, o.Ctx, o.Threads, o.AdaptiveThreads = t.o.Config.Model.Worker, p.Workers, p.Slots, p.Ctx, p.Threads, p.Adaptive
 		o.Defaults.NoSchemaPrompt = process.Tiny(p.Weights) // such a model knows only the prompts that it was trained on
+		o.Defaults.Scope = model.scope
 		m.pool, err = process.NewPool(o)
 	}
 	if err != nil {

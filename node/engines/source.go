@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/infer"
 	"github.com/open-autoglm/autoglm/actors/process"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
@@ -14,9 +15,10 @@ import (
 
 // source is the model that the processes of an engine load.
 type source struct {
-	path    string // a file; for a command also a folder or a name that the server resolves
-	id      string // the name that the model is served under; empty: the pool derives it
-	hubName string // OWNER/REPO[:QUANT], if the model comes from a hub
+	path    string      // a file; for a command also a folder or a name that the server resolves
+	id      string      // the name that the model is served under; empty: the pool derives it
+	hubName string      // OWNER/REPO[:QUANT], if the model comes from a hub
+	scope   infer.Scope // of the shipped model; otherwise nil
 }
 
 const (
@@ -47,7 +49,7 @@ func (t *Table) locate(ctx context.Context, c *config.EngineConfig, e *entry) (s
 		if t.o.Shipped.GGUF == nil {
 			return s, fault.New(fault.Invalid, "config", "model.path", "is empty, and this program contains no model").WithRemedy("name a GGUF file")
 		}
-		s.id = cmp.Or(s.id, t.o.Shipped.Name)
+		s.id, s.scope = cmp.Or(s.id, t.o.Shipped.Name), t.o.Shipped.Scope
 		s.path, err = t.unpackModel()
 	}
 	return s, err

@@ -67,8 +67,9 @@ type Options struct {
 
 // Model is a model that the program has in itself.
 type Model struct {
-	Name string
-	GGUF []byte
+	Name  string
+	GGUF  []byte
+	Scope infer.Scope // nil: every prompt suits the model
 }
 
 // entry is one engine of the table.

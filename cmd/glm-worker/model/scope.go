@@ -10,7 +10,7 @@ import (
 )
 
 // OutOfScope is the warning for a prompt that the model was not trained on.
-const OutOfScope = "the answer is probably wrong, because the shipped model " + Name + " knows only twelve kinds of demo prompts: " +
+const OutOfScope = "the shipped model " + Name + " knows only twelve kinds of demo prompts, and answers others wrongly: " +
 	"run autoglm model pull to get a real model"
 
 // promptBytesMax is longer than all prompts of the training. It also bounds the time of the check.
