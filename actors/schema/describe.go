@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -83,7 +84,12 @@ type description struct {
 
 const (
 	anyPhrase          = "any value"
-	alternativesPhrase = "one of the following"
+	alternativesPhrase = "any of the following"
+	choicePrefix       = "one of "
+
+	// choiceInstruction replaces choicePrefix for a field. Small models classify better with it, and
+	// with choices that are not quoted. Measure the accuracy before you change either.
+	choiceInstruction = "choose the one that fits best from "
 )
 
 // describer walks through one schema.
@@ -192,11 +198,15 @@ func (d *describer) fields(s *object) (lines []string) {
 		if properties.values[name] == false {
 			continue
 		}
-		label := literal(name)
+		label := words(name)[0]
 		if !required[name] {
 			label += " (optional)"
 		}
-		lines = append(lines, d.value(properties.values[name]).item(label+": ")...)
+		v := d.value(properties.values[name])
+		if choices, ok := strings.CutPrefix(v.phrase, choicePrefix); ok {
+			v.phrase = choiceInstruction + choices
+		}
+		lines = append(lines, v.item(label+": ")...)
 		d.size += len(label)
 	}
 	if others, ok := s.values["additionalProperties"].(*object); ok {
@@ -254,17 +264,13 @@ func (d *describer) alternatives(options []any) description {
 
 // choicesPhrase lists all choices or none: a model would prefer those of a partial list.
 func choicesPhrase(choices []any) string {
-	texts := make([]string, len(choices))
-	for i, choice := range choices {
-		texts[i] = literal(choice)
-	}
-	switch list := strings.Join(texts, ", "); {
+	switch list := strings.Join(words(choices...), ", "); {
 	case len(list) > choicesMax:
-		return fmt.Sprintf("one of %d fixed values", len(choices))
+		return fmt.Sprintf("a value from a fixed list of %d", len(choices))
 	case len(choices) == 1:
-		return "exactly " + list
+		return "exactly " + literal(choices[0])
 	default:
-		return "one of " + list
+		return choicePrefix + list
 	}
 }
 
@@ -323,6 +329,24 @@ func rangePhrase(s *object, minKeyword, maxKeyword string) string {
 		return "at most " + high.String()
 	}
 	return ""
+}
+
+// plainWord matches a string that is unambiguous in a sentence without quotes.
+var plainWord = regexp.MustCompile(`^\pL([\pL\pN_ -]*[\pL\pN])?$`)
+
+// words writes values without quotes if all are plain words, and otherwise all of them as JSON.
+func words(values ...any) []string {
+	plain := !slices.ContainsFunc(values, func(v any) bool {
+		s, _ := v.(string)
+		return !plainWord.MatchString(s) || json.Valid([]byte(s)) // true, false and null
+	})
+	texts := make([]string, len(values))
+	for i, v := range values {
+		if texts[i], _ = v.(string); !plain {
+			texts[i] = literal(v)
+		}
+	}
+	return texts
 }
 
 // literal writes a value as the model must write it in JSON.
