@@ -32,7 +32,7 @@ type tensor struct {
 	kind   uint32   // in the GGUF file
 	path   string
 	offset int64
-	repack ollama.Repacker // reorders the values; may be nil
+	repack ollama.Repacker // reorders the rows; may be nil
 	onRead func(bytes int64)
 }
 
@@ -66,33 +66,55 @@ func (t *tensor) WriteTo(w io.Writer) (written int64, err error) {
 		return 0, err
 	}
 	defer f.Close()
-	total, width := t.values(), valueBytes[t.dtype]
-	step := min(total, chunkValues)
-	if t.repack != nil {
-		step = total
+	spans, err := t.spans()
+	if err != nil {
+		return 0, err
 	}
-	raw, buffer := make([]byte, step*width), make([]float32, step)
+	width := valueBytes[t.dtype]
+	raw, buffer := make([]byte, spans[0].count*width), make([]float32, spans[0].count)
 	var encoded []byte
-	for at := int64(0); at < total; at += step {
-		n := min(step, total-at)
-		if _, err := f.ReadAt(raw[:n*width], t.offset+at*width); err != nil {
+	for _, s := range spans {
+		if _, err := f.ReadAt(raw[:s.count*width], t.offset+s.first*width); err != nil {
 			return written, err
 		}
-		values := buffer[:n]
-		decoders[t.dtype](values, raw)
-		if t.repack != nil {
-			if values, err = t.repack(t.name, values, t.shape); err != nil {
-				return written, damaged("the tensor %q does not fit config.json: %w", t.name, err)
-			}
-		}
-		encoded = encoders[t.kind](encoded[:0], values)
+		decoders[t.dtype](buffer[:s.count], raw)
+		encoded = encoders[t.kind](encoded[:0], buffer[:s.count])
 		if _, err := w.Write(encoded); err != nil {
 			return written, err
 		}
 		written += int64(len(encoded))
-		t.onRead(n * width)
+		t.onRead(s.count * width)
 	}
 	return written, nil
+}
+
+// span is a range of the values of a tensor.
+type span struct{ first, count int64 }
+
+// spans returns the values in the order in which they are written. No span is longer than the first.
+func (t *tensor) spans() (spans []span, err error) {
+	total := t.values()
+	if t.repack == nil {
+		for first := int64(0); first < total; first += chunkValues {
+			spans = append(spans, span{first, min(chunkValues, total-first)})
+		}
+		return spans, nil
+	}
+	// The repackers of all supported families only reorder rows. Repacking a narrow matrix of row
+	// numbers gives the order, without the whole tensor in memory.
+	const columns = 2
+	rows := int64(t.shape[0])
+	numbers := make([]float32, rows*columns)
+	for i := range numbers {
+		numbers[i] = float32(i / columns)
+	}
+	if numbers, err = t.repack(t.name, numbers, []uint64{uint64(rows), columns}); err != nil {
+		return nil, damaged("the tensor %q does not fit config.json: %w", t.name, err)
+	}
+	for row := range slices.Chunk(numbers, columns) {
+		spans = append(spans, span{int64(row[0]) * (total / rows), total / rows})
+	}
+	return spans, nil
 }
 
 func (t *tensor) values() int64 {
