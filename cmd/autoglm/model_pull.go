@@ -12,6 +12,18 @@ import (
 	"github.com/open-autoglm/autoglm/node/hub"
 )
 
+func init() {
+	examples["model pull"] = `
+autoglm model pull
+autoglm model pull HuggingFaceTB/SmolLM2-1.7B-Instruct
+autoglm model pull unsloth/GLM-4-9B-0414-GGUF:Q4_K_M
+autoglm model pull modelscope.cn/models/ZhipuAI/glm-edge-4b-chat-gguf`
+	examples["model pulled"] = `
+autoglm model pulled`
+	examples["model remove"] = `
+autoglm model remove HuggingFaceTB/SmolLM2-1.7B-Instruct`
+}
+
 // modelFileCommands are the subcommands of "model" that work on this machine's files, without a node.
 func modelFileCommands(app *cli.App) []*cobra.Command {
 	return []*cobra.Command{newModelPull(app), newModelPulled(app), newModelRemove(app)}
@@ -24,10 +36,6 @@ func newModelPull(app *cli.App) *cobra.Command {
 		Long: "Downloads a model from Hugging Face or ModelScope, and converts it if the repository has no GGUF file. An interrupted download\n" +
 			"resumes. Without a name, recommends models that fit this machine. The variables HF_ENDPOINT, HF_TOKEN and HTTPS_PROXY apply, and\n" +
 			hub.CacheEnv + " names the folder for models. More: docs/models.md.",
-		Example: "  autoglm model pull\n" +
-			"  autoglm model pull HuggingFaceTB/SmolLM2-1.7B-Instruct\n" +
-			"  autoglm model pull unsloth/GLM-4-9B-0414-GGUF:Q4_K_M\n" +
-			"  autoglm model pull modelscope.cn/models/ZhipuAI/glm-edge-4b-chat-gguf",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return recommendModels(app, process.AvailableMemory())
@@ -81,7 +89,6 @@ func recommendModels(app *cli.App, memory int64) error {
 func newModelPulled(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "pulled", Short: "Show the models that were downloaded to this machine", Args: cobra.NoArgs,
-		Example: "  autoglm model pulled",
 		RunE: func(*cobra.Command, []string) error {
 			models, err := hub.List(hub.Options{})
 			if err != nil {
@@ -114,7 +121,6 @@ func newModelRemove(app *cli.App) *cobra.Command {
 		Use: "remove MODEL", Aliases: []string{"rm"}, Short: "Delete a downloaded model from this machine", Args: cobra.ExactArgs(1),
 		Long: "Deletes a model that autoglm model pulled lists. Unload the model first: a node cannot restart a worker without its file.\n" +
 			"Your own folders and the Hugging Face cache are never changed.",
-		Example: "  autoglm model remove HuggingFaceTB/SmolLM2-1.7B-Instruct",
 		ValidArgsFunction: func(*cobra.Command, []string, string) (names []string, _ cobra.ShellCompDirective) {
 			models, _ := hub.List(hub.Options{}) // without a cache there is nothing to complete
 			for _, m := range models {

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -54,26 +56,23 @@ type manifest struct {
 // CacheDir returns the folder for pulled models. The folder may not exist yet.
 func CacheDir(o Options) (string, error) {
 	userCache, _ := os.UserCacheDir() // empty without a home folder
-	dir := chooseCacheDir(o.Cache, os.Getenv(CacheEnv), userCache, func(path string) bool {
-		stat, err := os.Stat(path)
-		return err == nil && stat.IsDir()
-	})
+	isService := os.Geteuid() != 0 && unix.Access(serviceHome, unix.W_OK) == nil
+	dir := chooseCacheDir(o.Cache, os.Getenv(CacheEnv), userCache, isService)
 	if dir == "" {
 		return "", fault.New(fault.NotFound, op, "", "there is no home folder to keep models in").WithRemedy("set %s to a folder", CacheEnv)
 	}
 	return filepath.Abs(dir)
 }
 
-// chooseCacheDir falls back to the folder of the service, because containers run without a home
-// folder, or with the root as one.
-func chooseCacheDir(option, variable, userCache string, isDir func(string) bool) string {
-	home := filepath.Dir(userCache)
+// chooseCacheDir gives the user of the service its own folder. In a container that folder is the
+// volume, while the home folder is missing, read-only or lost at the next start.
+func chooseCacheDir(option, variable, userCache string, isService bool) string {
 	switch {
 	case option != "":
 		return option
 	case variable != "":
 		return variable
-	case (userCache == "" || userCache == "/.cache" || !isDir(home)) && isDir(serviceHome):
+	case isService:
 		return filepath.Join(serviceHome, ".cache", "autoglm", "models")
 	case userCache != "":
 		return filepath.Join(userCache, "autoglm", "models")

@@ -87,12 +87,12 @@ func (c *client) list(ctx context.Context) (listing, error) {
 // getJSON decodes an answer of the hub's API and returns its headers.
 func (c *client) getJSON(ctx context.Context, address string, v any) (header http.Header, err error) {
 	err = c.retry(ctx, func() (bool, error) {
-		return false, c.get(ctx, address, 0, func(resp *http.Response, body io.Reader) error {
+		return false, c.get(ctx, address, 0, func(_ int, h http.Header, body io.Reader) error {
 			data, err := io.ReadAll(io.LimitReader(body, listingBytesMax))
 			if err != nil {
 				return err
 			}
-			if header = resp.Header; json.Unmarshal(data, v) != nil {
+			if header = h; json.Unmarshal(data, v) != nil {
 				return c.malformed()
 			}
 			return nil
@@ -121,7 +121,7 @@ func (c *client) retry(ctx context.Context, try func() (progressed bool, err err
 
 // get requests the bytes from offset on, and calls read with a successful response. Errors of the
 // network, also those of body, have the kind fault.Unavailable.
-func (c *client) get(parent context.Context, address string, offset int64, read func(resp *http.Response, body io.Reader) error) error {
+func (c *client) get(parent context.Context, address string, offset int64, read func(status int, header http.Header, body io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	watchdog := time.AfterFunc(c.stall, func() { cancel(errStalled) })
@@ -143,13 +143,14 @@ func (c *client) get(parent context.Context, address string, offset int64, read 
 	if err != nil {
 		return networkError(errors.Unwrap(err)) // without the URL, which may be signed
 	}
+	body := resp.Body
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusPartialContent {
 		return c.statusError(resp.StatusCode, resp.Header.Get("X-Error-Code"))
 	}
-	return read(resp, readerFunc(func(p []byte) (int, error) {
+	return read(resp.StatusCode, resp.Header, readerFunc(func(p []byte) (int, error) {
 		watchdog.Reset(c.stall)
-		n, err := resp.Body.Read(p)
+		n, err := body.Read(p)
 		watchdog.Stop() // a slow disk is not the fault of the hub
 		if err != nil && !errors.Is(err, io.EOF) {
 			err = networkError(err)

@@ -118,13 +118,13 @@ func (p *pull) download(ctx context.Context, t transfer, progress func(int64)) e
 		return err
 	}
 	offset, furthest := t.have, t.have
-	receive := func(resp *http.Response, body io.Reader) error {
-		if resp.StatusCode == http.StatusOK { // the server ignores ranges, or none was asked for
+	receive := func(status int, header http.Header, body io.Reader) error {
+		if status == http.StatusOK { // the server ignores ranges, or none was asked for
 			if err := out.Truncate(0); err != nil {
 				return err
 			}
 			offset, sum = 0, newChecksum(t.file)
-		} else if !strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", offset)) {
+		} else if !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", offset)) {
 			return p.client.malformed()
 		}
 		_, err := io.CopyN(writerFunc(func(b []byte) (int, error) {

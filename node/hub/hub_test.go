@@ -179,19 +179,11 @@ func TestLocalFolders(t *testing.T) {
 }
 
 func TestChooseCacheDir(t *testing.T) {
-	const service = serviceHome + "/.cache/autoglm/models"
-	for _, c := range []struct{ option, variable, userCache, folder, want string }{
-		{"/o", "/v", "/home/u/.cache", "", "/o"},
-		{"", "/v", "/home/u/.cache", "", "/v"},
-		{"", "", "/home/u/.cache", serviceHome, "/home/u/.cache/autoglm/models"},
-		{"", "", "/.cache", serviceHome, service},
-		{"", "", "/nonexistent/.cache", serviceHome, service},
-		{"", "", "", serviceHome, service},
-		{"", "", "", "", ""},
-	} {
-		isDir := func(path string) bool { return path == "/" || path == "/home/u" || path == c.folder }
-		require.Equal(t, c.want, chooseCacheDir(c.option, c.variable, c.userCache, isDir), "%+v", c)
-	}
+	require.Equal(t, "/option", chooseCacheDir("/option", "/variable", "/home/u/.cache", true))
+	require.Equal(t, "/variable", chooseCacheDir("", "/variable", "/home/u/.cache", true))
+	require.Equal(t, "/var/lib/autoglm/.cache/autoglm/models", chooseCacheDir("", "", "/home/nonroot/.cache", true))
+	require.Equal(t, "/home/u/.cache/autoglm/models", chooseCacheDir("", "", "/home/u/.cache", false))
+	require.Empty(t, chooseCacheDir("", "", "", false))
 }
 
 func TestRecommend(t *testing.T) {
