@@ -198,7 +198,7 @@ func (d *describer) fields(s *object) (lines []string) {
 		if properties.values[name] == false {
 			continue
 		}
-		label := words(name)[0]
+		label := plainOrQuoted(name)[0]
 		if !required[name] {
 			label += " (optional)"
 		}
@@ -264,7 +264,7 @@ func (d *describer) alternatives(options []any) description {
 
 // choicesPhrase lists all choices or none: a model would prefer those of a partial list.
 func choicesPhrase(choices []any) string {
-	switch list := strings.Join(words(choices...), ", "); {
+	switch list := strings.Join(plainOrQuoted(choices...), ", "); {
 	case len(list) > choicesMax:
 		return fmt.Sprintf("a value from a fixed list of %d", len(choices))
 	case len(choices) == 1:
@@ -334,8 +334,8 @@ func rangePhrase(s *object, minKeyword, maxKeyword string) string {
 // plainWord matches a string that is unambiguous in a sentence without quotes.
 var plainWord = regexp.MustCompile(`^\pL([\pL\pN_ -]*[\pL\pN])?$`)
 
-// words writes values without quotes if all are plain words, and otherwise all of them as JSON.
-func words(values ...any) []string {
+// plainOrQuoted writes values without quotes if all are plain words, and else all as JSON.
+func plainOrQuoted(values ...any) []string {
 	plain := !slices.ContainsFunc(values, func(v any) bool {
 		s, _ := v.(string)
 		return !plainWord.MatchString(s) || json.Valid([]byte(s)) // true, false and null
