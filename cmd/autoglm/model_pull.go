@@ -32,10 +32,11 @@ func modelFileCommands(app *cli.App) []*cobra.Command {
 func newModelPull(app *cli.App) *cobra.Command {
 	var worker string
 	cmd := &cobra.Command{
-		Use: "pull [OWNER/REPO[:QUANT] | URL | FOLDER]", Short: "Download a model to this machine, or recommend models", Args: cobra.MaximumNArgs(1),
-		Long: "Downloads a model from Hugging Face or ModelScope, and converts it if the repository has no GGUF file. An interrupted download\n" +
-			"resumes. Without a name, recommends models that fit this machine. The variables HF_ENDPOINT, HF_TOKEN and HTTPS_PROXY apply, and\n" +
-			hub.CacheEnv + " names the folder for models. More: docs/models.md.",
+		Use:   "pull [OWNER/REPO[:QUANT] | URL | FOLDER]",
+		Short: "Download a model to this machine, or recommend models", Args: cobra.MaximumNArgs(1),
+		Long: "Downloads a model from Hugging Face or ModelScope, and converts it if the repository has no GGUF file. An interrupted\n" +
+			"download resumes. Without a name, recommends models that fit this machine. The variables HF_ENDPOINT, HF_TOKEN and\n" +
+			"HTTPS_PROXY apply, and " + hub.CacheEnv + " names the folder for models. More: docs/models.md.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return recommendModels(app, process.AvailableMemory())
@@ -118,7 +119,8 @@ func newModelPulled(app *cli.App) *cobra.Command {
 
 func newModelRemove(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove MODEL", Aliases: []string{"rm"}, Short: "Delete a downloaded model from this machine", Args: cobra.ExactArgs(1),
+		Use: "remove MODEL", Aliases: []string{"rm"},
+		Short: "Delete a downloaded model from this machine", Args: cobra.ExactArgs(1),
 		Long: "Deletes a model that autoglm model pulled lists. Unload the model first: a node cannot restart a worker without its file.\n" +
 			"Your own folders and the Hugging Face cache are never changed.",
 		ValidArgsFunction: func(*cobra.Command, []string, string) (names []string, _ cobra.ShellCompDirective) {
@@ -148,13 +150,14 @@ func newModelRemove(app *cli.App) *cobra.Command {
 func resolveModel(ctx context.Context, app *cli.App, reference, worker string) (hub.Model, error) {
 	shown := &pullProgress{app: app, reference: reference}
 	defer shown.finish()
-	return hub.Resolve(ctx, reference, hub.Options{Worker: worker, Progress: shown.update, FindWorker: func(ctx context.Context) (string, error) {
+	find := func(ctx context.Context) (string, error) {
 		cfg := node.Config{Engines: []node.EngineConfig{{URL: node.EngineEmbedded}}}
 		if err := findWorker(ctx, &cfg, app.Err); err != nil || cfg.Model.Worker != "" {
 			return cfg.Model.Worker, err
 		}
 		return process.FindWorker()
-	}})
+	}
+	return hub.Resolve(ctx, reference, hub.Options{Worker: worker, FindWorker: find, Progress: shown.update})
 }
 
 // pullProgress shows each stage of a pull in MiB.

@@ -134,7 +134,8 @@ func (c *client) get(parent context.Context, address string, offset int64, read 
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return failure(fault.Invalid, c.ref, "the address of the hub is not valid").WithRemedy("correct HF_ENDPOINT or MODELSCOPE_ENDPOINT")
+		return failure(fault.Invalid, c.ref, "the address of the hub is not valid").
+			WithRemedy("correct HF_ENDPOINT or MODELSCOPE_ENDPOINT")
 	}
 	if offset > 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))

@@ -44,7 +44,8 @@ func (p *pull) runWorker(ctx context.Context, from, to string) (quant string, er
 	}
 	cmd := exec.CommandContext(ctx, worker, "convert", "--parent-stdin", "--from="+from, "--to="+to, "--quant="+p.ref.quant)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { // the worker reads files of strangers, and needs no secrets
-		return !slices.ContainsFunc([]string{"PATH=", "LD_", "GOMAXPROCS=", "GOMEMLIMIT="}, func(s string) bool { return strings.HasPrefix(v, s) })
+		passed := []string{"PATH=", "LD_", "GOMAXPROCS=", "GOMEMLIMIT="}
+		return !slices.ContainsFunc(passed, func(s string) bool { return strings.HasPrefix(v, s) })
 	})
 	var log []byte // the start of the worker's standard error
 	cmd.Stderr = writerFunc(func(b []byte) (int, error) {

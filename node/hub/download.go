@@ -151,8 +151,11 @@ func (p *pull) download(ctx context.Context, t transfer, progress func(int64)) e
 		return err
 	}
 	if !matches(sum, t.file) {
-		return errors.Join(failure(fault.Corrupt, p.ref, "%s has the checksum %x instead of %s, and was deleted", t.path, sum.Sum(nil), t.checksum).
-			WithRemedy("run the command again; if that fails too, check the proxy or use another mirror"), os.Remove(out.Name()))
+		if err := os.Remove(out.Name()); err != nil {
+			return err
+		}
+		return failure(fault.Corrupt, p.ref, "%s has the checksum %x instead of %s, and was deleted", t.path, sum.Sum(nil), t.checksum).
+			WithRemedy("run the command again; if that fails too, check the proxy or use another mirror")
 	}
 	if err := out.Sync(); err != nil {
 		return err

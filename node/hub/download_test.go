@@ -144,7 +144,9 @@ func TestFullDisk(t *testing.T) {
 }
 
 func TestTokenStaysWithTheHub(t *testing.T) {
-	for reference, variable := range map[string]string{repo: "HF_TOKEN", "modelscope.cn/models/" + repo: "MODELSCOPE_API_TOKEN", "hf.co/" + repo: ""} {
+	for reference, variable := range map[string]string{
+		repo: "HF_TOKEN", "modelscope.cn/models/" + repo: "MODELSCOPE_API_TOKEN", "hf.co/" + repo: "",
+	} {
 		s := oneFile(t)
 		writeFiles(t, os.Getenv("HF_HOME"), map[string]string{"token": "from-file\n"})
 		want := "Bearer from-file"

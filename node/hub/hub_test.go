@@ -75,7 +75,8 @@ func TestRefusalsOfTheHub(t *testing.T) {
 }
 
 func TestPathsOfAHubStayInTheCache(t *testing.T) {
-	s := newServer(t, map[string]string{"../m.gguf": ggufFile('a'), "a/../../m.gguf": ggufFile('a'), filepath.Join(t.TempDir(), "m.gguf"): ggufFile('a')})
+	s := newServer(t, map[string]string{"../m.gguf": ggufFile('a'), "a/../../m.gguf": ggufFile('a'),
+		filepath.Join(t.TempDir(), "m.gguf"): ggufFile('a')})
 	s.refuse(t, repo, fault.Refused, "neither GGUF files nor safetensors")
 	require.Empty(t, s.takeDownloads())
 }

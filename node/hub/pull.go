@@ -241,7 +241,8 @@ func (p *pull) explain(err error) error {
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return p.diskFull()
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.ENOTDIR):
-		return failure(fault.Refused, p.ref, "cannot store the model: %w", err).WithRemedy("set %s to a folder that this user can write to", CacheEnv)
+		return failure(fault.Refused, p.ref, "cannot store the model: %w", err).
+			WithRemedy("set %s to a folder that this user can write to", CacheEnv)
 	}
 	return err
 }

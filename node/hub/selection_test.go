@@ -39,7 +39,8 @@ func TestReferences(t *testing.T) {
 		"a/b:", "a/b@..", "a b/c", "https://other.example/a/b", "hf.co.example/a/b"} {
 		require.False(t, IsReference(text), text)
 	}
-	for _, text := range []string{"hf.co/a", "hf.co/a/b/blob/main/README.md", "hf.co/a/b/blob/main/..%2Fm.gguf", "hf.co/../b", "hf.co/a/b/tree/.."} {
+	for _, text := range []string{"hf.co/a", "hf.co/a/b/blob/main/README.md", "hf.co/a/b/blob/main/..%2Fm.gguf",
+		"hf.co/../b", "hf.co/a/b/tree/.."} {
 		_, err := parse(text)
 		require.ErrorContains(t, err, "OWNER/REPO", text)
 	}

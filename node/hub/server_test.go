@@ -55,7 +55,9 @@ func newServer(t *testing.T, files map[string]string) *server {
 		fmt.Fprintf(w, `{"sha": %q}`, commit)
 	})
 	mux.HandleFunc("/api/models/"+repo+"/tree/"+commit, s.tree)
-	mux.HandleFunc("/"+repo+"/resolve/"+commit+"/{path...}", func(w http.ResponseWriter, r *http.Request) { s.file(w, r, r.PathValue("path")) })
+	mux.HandleFunc("/"+repo+"/resolve/"+commit+"/{path...}", func(w http.ResponseWriter, r *http.Request) {
+		s.file(w, r, r.PathValue("path"))
+	})
 	mux.HandleFunc("/ms/api/v1/models/"+repo+"/repo/files", func(w http.ResponseWriter, r *http.Request) {
 		entries := []map[string]any{{"Type": "tree", "Path": "folder.gguf"}}
 		for path, content := range s.files {

@@ -26,7 +26,8 @@ type family struct {
 
 // families has an entry for each supported value of "architectures" in config.json.
 var families = map[string]family{
-	"LlamaForCausalLM":   {converter: "LlamaForCausalLM", architecture: "llama", activation: "silu", ropeScalings: []string{"linear", "llama3"}},
+	"LlamaForCausalLM": {converter: "LlamaForCausalLM", architecture: "llama", activation: "silu",
+		ropeScalings: []string{"linear", "llama3"}},
 	"MistralForCausalLM": {converter: "LlamaForCausalLM", architecture: "llama", activation: "silu"},
 	"Qwen2ForCausalLM":   {converter: "Qwen2ForCausalLM", architecture: "qwen2", activation: "silu"},
 	"Qwen3ForCausalLM": {converter: "Qwen2ForCausalLM", architecture: "qwen3", activation: "silu",

@@ -94,7 +94,8 @@ func TestRefusals(t *testing.T) {
 	file := func(name string, content any) func(*folder) { return func(f *folder) { f.files[name] = content } }
 	bert := func(change func(*folder)) func(*folder) { return func(f *folder) { *f = *bertFolder(); change(f) } }
 	tensor := func(dtype string, shape []uint64, begin, end int) func(*folder) {
-		return file("model.safetensors", safetensorsFile(object{"w": object{"dtype": dtype, "shape": shape, "data_offsets": []int{begin, end}}},
+		return file("model.safetensors", safetensorsFile(
+			object{"w": object{"dtype": dtype, "shape": shape, "data_offsets": []int{begin, end}}},
 			make([]byte, 16)))
 	}
 	for message, change := range map[string]func(*folder){
