@@ -188,6 +188,15 @@ autoglm man /usr/local/share/man/man1`,
 autoglm model pull
 autoglm model load sentence-transformers/all-MiniLM-L6-v2
 autoglm model list`,
+	"model pull": `
+autoglm model pull
+autoglm model pull HuggingFaceTB/SmolLM2-1.7B-Instruct
+autoglm model pull unsloth/GLM-4-9B-0414-GGUF:Q4_K_M
+autoglm model pull modelscope.cn/models/ZhipuAI/glm-edge-4b-chat-gguf`,
+	"model pulled": `
+autoglm model pulled`,
+	"model remove": `
+autoglm model remove HuggingFaceTB/SmolLM2-1.7B-Instruct`,
 	"model list": `
 autoglm model list`,
 	"model load": `

@@ -12,18 +12,6 @@ import (
 	"github.com/open-autoglm/autoglm/node/hub"
 )
 
-func init() {
-	examples["model pull"] = `
-autoglm model pull
-autoglm model pull HuggingFaceTB/SmolLM2-1.7B-Instruct
-autoglm model pull unsloth/GLM-4-9B-0414-GGUF:Q4_K_M
-autoglm model pull modelscope.cn/models/ZhipuAI/glm-edge-4b-chat-gguf`
-	examples["model pulled"] = `
-autoglm model pulled`
-	examples["model remove"] = `
-autoglm model remove HuggingFaceTB/SmolLM2-1.7B-Instruct`
-}
-
 // modelFileCommands are the subcommands of "model" that work on this machine's files, without a node.
 func modelFileCommands(app *cli.App) []*cobra.Command {
 	return []*cobra.Command{newModelPull(app), newModelPulled(app), newModelRemove(app)}
