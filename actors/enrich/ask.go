@@ -81,7 +81,7 @@ func schemaOf(values string) map[string]any {
 	case "number", "integer", "boolean":
 		return map[string]any{"type": v}
 	case "date":
-		return map[string]any{"type": "string", "description": "a date as YYYY-MM-DD"}
+		return map[string]any{"type": "string", "format": "date"}
 	}
 	if m := numberRange.FindStringSubmatch(values); m != nil {
 		low, errLow := strconv.Atoi(m[1])

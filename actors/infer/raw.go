@@ -124,6 +124,8 @@ func decodeRaw(name string, r *Request, body []byte) (*Response, error) {
 	res := a.Usage.V.into(&Response{Model: cmp.Or(a.Model.V, r.Model), Status: http.StatusOK, Raw: cleanEscapes(compact(body))})
 	if len(a.Choices) > 0 {
 		res.FinishReason = string(a.Choices[0].FinishReason)
+	} else if a.Status.V == "incomplete" {
+		res.FinishReason = string(a.Incomplete.V.Reason)
 	}
 	warn(r, res) // by what the engine counted
 	boundUsage(r, res, len(body), len(a.Choices))

@@ -329,3 +329,10 @@ func FuzzDecodeRaw(f *testing.F) {
 		require.GreaterOrEqual(t, r.PromptTokens, 0)
 	})
 }
+
+func TestAnIncompleteResponseIsMarked(t *testing.T) {
+	const body = `{"output":[],"status":"incomplete","incomplete_details":{"reason":"max_output_tokens"}}`
+	res, err := decodeRaw("e", &Request{Endpoint: task.EndpointResponses, Raw: []byte("{}")}, []byte(body))
+	require.NoError(t, err)
+	require.Equal(t, task.CutOff, task.IncompleteOf(res.FinishReason))
+}

@@ -150,7 +150,8 @@ func TestAllMessagesAreRegistered(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "task.go", nil, 0)
 	require.NoError(t, err)
 	known := map[string]bool{}
-	for _, v := range []any{&task.Submit{}, &Claim{}, &task.Done{}, &task.Lost{}, &task.Return{}, &task.Cancel{}, &task.Called{}, &task.Forget{}, &task.TriedAgain{}} {
+	for _, v := range []any{&task.Submit{}, &Claim{}, &task.Done{}, &task.Lost{}, &task.Return{}, &task.Cancel{}, &task.Called{}, &task.Forget{}, &task.TriedAgain{},
+		&task.Renew{}} {
 		_, _, err := types.Encode(v)
 		require.NoError(t, err)
 		known[reflect.TypeOf(v).Elem().Name()] = true
