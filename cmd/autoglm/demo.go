@@ -47,7 +47,7 @@ func newDemo(app *cli.App) *cobra.Command {
 	f.BoolVar(&o.Kill, "kill", true, "with --nodes 3 or more, kill one node while tasks run")
 	f.IntVar(&cfg.Model.Workers, "workers", cfg.Model.Workers, "number of worker processes (default: the number of processors)")
 	f.Lookup("workers").DefValue = "0" // told in the text: the manual pages are for all machines
-	f.IntVar(&cfg.Model.Slots, "slots", cfg.Model.Slots, "parallel requests for each worker")
+	f.IntVar(&cfg.Model.Slots, "slots", cfg.Model.Slots, "parallel requests for each worker (default 16)")
 	f.IntVar(&o.Alone, "alone", 0, "`number` of tasks to send one at a time for comparison (default: all; with --nodes: none)")
 	f.StringVar(&cfg.Log.Level, "log-level", cfg.Log.Level, "log level: debug, info, warn or error")
 	return cmd

@@ -55,9 +55,6 @@ func showTask(app *cli.App, t *wire.Task, answer bool, why string) error {
 	case app.JSON():
 		err = app.PrintJSON(t)
 	case answer && t.State == task.Completed:
-		if t.Warning != "" {
-			fmt.Fprintln(app.Err, "autoglm: warning:", t.Warning)
-		}
 		_, err = fmt.Fprintln(app.Out, t.Answer)
 		if t.Warning != "" {
 			fmt.Fprintln(app.Err, "autoglm: warning:", cli.OneLine(t.Warning))

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -43,7 +44,7 @@ func startNode(ctx context.Context, app *cli.App, o Options) (urls []string, e i
 
 // startCluster starts a cluster of processes, as `autoglm dev` does.
 func startCluster(ctx context.Context, app *cli.App, o Options) (c *dev.Cluster, urls []string, stop func() error, err error) {
-	workers := max(1, min(o.Config.Model.Workers, runtime.NumCPU()/o.Nodes))
+	workers := max(1, min(cmp.Or(o.Config.Model.Workers, runtime.NumCPU()), runtime.NumCPU()/o.Nodes))
 	args := []string{"--engine", node.EngineEmbedded, "--workers", strconv.Itoa(workers), "--log-level", o.Config.Log.Level,
 		"--set", "model.slots=" + strconv.Itoa(o.Config.Model.Slots)}
 	if o.Config.Model.Worker != "" {
