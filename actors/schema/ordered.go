@@ -52,7 +52,27 @@ func readValue(d *json.Decoder) any {
 }
 
 // MarshalJSON writes the fields in the order of their names.
-func (o *object) MarshalJSON() ([]byte, error) { return json.Marshal(o.values) }
+func (o *object) MarshalJSON() ([]byte, error) { return json.Marshal(unordered(o)) }
+
+// unordered replaces all objects in a value with maps. The encoder scans the output of each
+// MarshalJSON again, so nested objects would need quadratic time.
+func unordered(v any) any {
+	switch v := v.(type) {
+	case *object:
+		fields := make(map[string]any, len(v.values))
+		for name, value := range v.values {
+			fields[name] = unordered(value)
+		}
+		return fields
+	case []any:
+		items := make([]any, len(v))
+		for i, item := range v {
+			items[i] = unordered(item)
+		}
+		return items
+	}
+	return v
+}
 
 func (o *object) has(name string) bool {
 	_, ok := o.values[name]
