@@ -159,7 +159,7 @@ func (r *Record) LimitReasoning(thinking string, last bool) string {
 			capacity -= len(r.Answers[i].Reasoning)
 		}
 	}
-	if len(thinking) <= capacity {
+	if len(thinking) <= max(capacity, 0) {
 		return thinking
 	}
 	return thinking[:runeStart(thinking, capacity)] + "…"

@@ -68,6 +68,7 @@ func TestStoredThinkingIsBounded(t *testing.T) {
 	}
 	require.Equal(t, long, r.Answers[1].Reasoning)
 	require.InDelta(t, ReasoningMax, total, 16)
+	require.Empty(t, r.LimitReasoning("", false), "an answer without thinking gets no mark of truncation")
 	require.Equal(t, long, r.LimitReasoning(long, true), "the last answer has its own limit")
 	require.InDelta(t, ReasoningMax, len(r.LimitReasoning(strings.Repeat(long, 3), true)), 4)
 }
