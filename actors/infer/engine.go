@@ -94,4 +94,6 @@ type Response struct {
 
 	cached   int // of PromptTokens, or beside them: engines differ
 	thoughts int // of OutputTokens: those of reasoning, which may not be in the answer
+
+	described []Message // the messages as sent, if they had the description of a response_format
 }

@@ -198,6 +198,9 @@ func (h *HTTP) doChat(ctx context.Context, r *Request) (*Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.format.types != 0 {
+		_, res.described = sent.applyFormat(r)
+	}
 	res.addWarning(effortWarning(r, sent.refusedSpellings.sent(r), res))
 	return res, nil
 }

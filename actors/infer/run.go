@@ -115,7 +115,11 @@ func (r *Runner) Ask(ctx context.Context, e Engine, q *Request, w *task.Work, a 
 		r.Meter.Truncated.WithLabelValues(e.Name()).Inc()
 	}
 	if r.Learn != nil && q.Tool == nil {
-		r.Learn(w.Record.Lane().Model, q.Messages, res.PromptTokens, res.OutputTokens)
+		counted := q.Messages
+		if res.described != nil {
+			counted = res.described
+		}
+		r.Learn(w.Record.Lane().Model, counted, res.PromptTokens, res.OutputTokens)
 	}
 	return nil
 }
