@@ -24,6 +24,7 @@ type cellsHead struct {
 	Refused uint64   `json:"refused,omitempty"` // questions
 	Rows    uint64   `json:"rows"`
 	Batches []string `json:"batches,omitempty"` // that the lines belong to, if not only to this one
+	Counted bool     `json:"counted,omitempty"` // The tallies count incomplete answers. Earlier versions did not.
 }
 
 const (

@@ -65,7 +65,7 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 	if err != nil {
 		return nil, err
 	}
-	x := &answered{b: b, ctx: ctx, s: &s, q: q, batches: []string{id}}
+	x := &answered{b: b, ctx: ctx, s: &s, q: q, batches: []string{id}, reaches: []uint64{s.Reach}}
 	if s.Header.Cells != "" {
 		if err := x.openCells(); err != nil {
 			return nil, err
@@ -101,6 +101,7 @@ type answered struct {
 	t       *openTable
 	head    cellsHead
 	batches []string     // this one, and those that it retries
+	reaches []uint64     // State.Reach of each of them
 	notes   enrich.Notes // that the retried batches need
 	cells   *cellsReader // nil: nothing is asked yet
 	kept    answers
@@ -120,6 +121,7 @@ func (x *answered) openCells() (err error) {
 		if err != nil && !deleted {
 			return errors.Join(err, x.close())
 		}
+		x.reaches = append(x.reaches, s.Reach)
 		x.notes.Errors = x.notes.Errors || deleted || s.Incomplete > 0
 		x.notes.Warnings = x.notes.Warnings || s.Warned > 0
 	}
@@ -166,8 +168,10 @@ func (x *answered) write(w io.Writer, format string) error {
 			return err
 		}
 	}
-	_, _, failed := x.s.Counts()
-	notes := enrich.Notes{Errors: x.notes.Errors || failed+x.s.Incomplete+x.head.Refused > 0, Warnings: x.notes.Warnings || x.s.Warned > 0}
+	notes, err := x.neededNotes()
+	if err != nil {
+		return err
+	}
 	out, err := x.q.NewWriter(w, format, x.t.Source, columns, notes, sheet.WriterOptions{Mark: mark})
 	if err != nil {
 		return err
@@ -202,6 +206,18 @@ func (x *answered) write(w io.Writer, format string) error {
 		err = x.flush(out, chunk)
 	}
 	return errors.Join(err, out.Close())
+}
+
+// neededNotes returns the columns that the table needs for failures and warnings. For a table of an
+// earlier version it reads the answers: otherwise an incomplete one would leave an empty cell
+// without a reason.
+func (x *answered) neededNotes() (notes enrich.Notes, err error) {
+	_, _, failed := x.s.Counts()
+	notes = enrich.Notes{Errors: x.notes.Errors || failed+x.s.Incomplete+x.head.Refused > 0, Warnings: x.notes.Warnings || x.s.Warned > 0}
+	for batch := 0; batch < len(x.reaches) && !x.head.Counted && !notes.Errors && err == nil; batch++ {
+		notes.Errors, err = x.anyAnswer(batch, x.reaches[batch], func(a enrich.Answer) bool { return a.Incomplete })
+	}
+	return notes, err
 }
 
 // asked is a row whose answers are read with those of others.
@@ -292,17 +308,22 @@ func (x *answered) marked() (bool, error) {
 	if x.head.Wide {
 		return true, nil
 	}
-	for from := uint64(0); from < min(x.s.Reach, wideLook); from += contentRows {
+	return x.anyAnswer(0, min(x.s.Reach, wideLook), func(a enrich.Answer) bool { return enrich.Wide(a.Text) })
+}
+
+// anyAnswer reports whether match is true for one of the first lines of x.batches[batch].
+func (x *answered) anyAnswer(batch int, lines uint64, match func(enrich.Answer) bool) (bool, error) {
+	for from := uint64(0); from < lines; from += contentRows {
 		var cells []cell
-		for n := from; n < min(x.s.Reach, from+contentRows); n++ {
-			cells = append(cells, cell{line: int64(n)})
+		for n := from; n < min(lines, from+contentRows); n++ {
+			cells = append(cells, cell{batch: batch, line: int64(n)})
 		}
 		found, err := x.load(cells)
 		if err != nil {
 			return false, err
 		}
 		for _, a := range found {
-			if enrich.Wide(a.Text) {
+			if match(a) {
 				return true, nil
 			}
 		}

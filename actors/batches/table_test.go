@@ -183,6 +183,20 @@ func TestAnyWriteOfATable(t *testing.T) {
 	}
 }
 
+func TestIncompleteAnswersOfAnEarlierVersionGetAReason(t *testing.T) {
+	p := newPlant(t, 100)
+	p.letGo()
+	for text, empty := range map[string]bool{"#echo latency=1ms": true, "hello": false} {
+		id := p.create("text\n"+text+"\n", ask("{text}"))
+		s := p.final(id)
+		require.EqualValues(t, 1, s.Completed)
+		require.Equal(t, empty, strings.HasPrefix(p.content(id, "csv"), "text,c0,errors\n"))
+		notes, err := p.batches.NotesOfEarlierVersion(t.Context(), id, s)
+		require.NoError(t, err)
+		require.Equal(t, empty, notes.Errors)
+	}
+}
+
 func TestATableIsForgottenWithItsBatch(t *testing.T) {
 	p := newPlant(t, 100)
 	p.letGo()

@@ -150,6 +150,8 @@ type Answer struct {
 	Answered bool
 	Failure  string // why there is no answer
 	Warning  string // about Text
+
+	Incomplete bool // The Failure is an answer that was cut off or empty.
 }
 
 // AnswerOf returns the Answer of a completed task. A text that is cut off or empty is a failure,
@@ -157,9 +159,10 @@ type Answer struct {
 func AnswerOf(text, warning string, complete bool) Answer {
 	switch {
 	case strings.TrimSpace(text) == "":
-		return Answer{Failure: cmp.Or(warning, "the answer is empty")}
+		return Answer{Failure: cmp.Or(warning, "the answer is empty"), Incomplete: true}
 	case !complete:
-		return Answer{Failure: fmt.Sprintf("%s; the answer began with %.100q", cmp.Or(warning, "the answer was cut off"), text)}
+		reason := fmt.Sprintf("%s; the answer began with %.100q", cmp.Or(warning, "the answer was cut off"), text)
+		return Answer{Failure: reason, Incomplete: true}
 	}
 	return Answer{Text: text, Answered: true, Warning: warning}
 }
