@@ -31,8 +31,7 @@ func (e *EngineConfig) readsGGUF() bool {
 
 // IsHubName reports whether path names a model on a hub, and not a file or folder of this machine.
 func IsHubName(path string) bool {
-	_, err := os.Stat(path)
-	return err != nil && !filepath.IsAbs(path) && !strings.HasPrefix(path, ".") && hub.IsReference(path)
+	return !filepath.IsAbs(path) && !strings.HasPrefix(path, ".") && hub.IsReference(path) && !hub.IsFolder(path)
 }
 
 // namesModel reports whether path is a file, or something that hub.Resolve turns into one.

@@ -52,6 +52,12 @@ func IsReference(s string) bool {
 	return err == nil
 }
 
+// IsFolder tells whether s is FOLDER or FOLDER:QUANT for an existing folder.
+func IsFolder(s string) bool {
+	r, err := parse(s)
+	return err == nil && r.origin == localFolder
+}
+
 func parse(s string) (reference, error) {
 	stat, err := os.Stat(s)
 	if err == nil && !stat.IsDir() {
