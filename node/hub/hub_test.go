@@ -199,3 +199,13 @@ func TestRecommend(t *testing.T) {
 	require.Contains(t, fitting[0].Reference, "glm-edge-1.5b")
 	require.True(t, fitting[len(fitting)-1].Embeds)
 }
+
+func TestFileDoesNotTakeTheQuantisationOfAnother(t *testing.T) {
+	s := newServer(t, map[string]string{"m-F16.gguf": ggufFile('m'), "mmproj-F16.gguf": ggufFile('p'),
+		"small-Q4_0.gguf": ggufFile('s'), "large-Q4_0.gguf": ggufFile('l')})
+	files := s.URL + "/" + repo + "/blob/main/"
+	s.resolve(t, files+"mmproj-F16.gguf", ggufFile('p'))
+	s.resolve(t, repo+":F16", ggufFile('m'))
+	s.resolve(t, files+"small-Q4_0.gguf", ggufFile('s'))
+	s.refuse(t, repo+":Q4_0", fault.Invalid, "several GGUF files fit")
+}

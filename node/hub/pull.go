@@ -195,7 +195,7 @@ func (p *pull) publish(dir, variant, quant string, files []file) (manifest, erro
 	m := manifest{Reference: p.ref.String(), Name: p.ref.name, Revision: p.ref.revision, Commit: p.listing.commit, Quant: quant,
 		Selectors: []string{p.ref.selector()}, Path: files[0].path, Sizes: map[string]int64{}, Pulled: time.Now().UTC().Truncate(time.Second),
 		dir: filepath.Join(p.cache.repoDir(p.ref), variant)}
-	if quant != "" && quant != p.ref.selector() {
+	if quant != "" && quant != p.ref.selector() && p.quantSelects(quant, files[0]) {
 		m.Selectors = append(m.Selectors, quant)
 	}
 	for _, f := range files {
@@ -211,6 +211,16 @@ func (p *pull) publish(dir, variant, quant string, files []file) (manifest, erro
 		return m, err
 	}
 	return m, syncPath(filepath.Dir(m.dir))
+}
+
+// quantSelects reports whether OWNER/REPO:QUANT means the model whose first file is first. A file
+// that was named by its URL may share its quantisation with other files of the repository.
+func (p *pull) quantSelects(quant string, first file) bool {
+	if p.ref.file == "" {
+		return true
+	}
+	s, err := selectFiles(reference{quant: quant}, p.listing.files)
+	return err == nil && len(s.gguf) > 0 && s.gguf[0] == first
 }
 
 // checkGGUF refuses a file that is damaged or no GGUF file. It accepts tensor types that only newer
