@@ -167,7 +167,7 @@ func (p *pullProgress) update(now hub.Progress) {
 		case now.Stage == hub.Quantizing && !p.app.JSON():
 			fmt.Fprintf(p.app.Err, "%s %s\n", now.Stage, p.reference)
 		case now.Total >= shownBytesMin:
-			p.bar = p.app.NewProgress(fmt.Sprintf("%s %s (MiB)", now.Stage, p.reference), now.Total>>20)
+			p.bar = p.app.NewProgressIn("MiB", fmt.Sprintf("%s %s", now.Stage, p.reference), now.Total>>20)
 		}
 	}
 	if p.bar != nil {

@@ -35,6 +35,6 @@ func TestPullProgressShowsEachLargeStageOnce(t *testing.T) {
 		shown.update(p)
 	}
 	shown.finish()
-	require.Regexp(t, `^waiting for another process that pulls a/b\ndownloading a/b \(MiB\): 20 of 20.*\nconverting a/b \(MiB\): 5 of 20.*\n$`,
+	require.Regexp(t, `^waiting for another process that pulls a/b\ndownloading a/b: 20 of 20 MiB.*\nconverting a/b: 5 of 20 MiB.*\n$`,
 		out.String())
 }

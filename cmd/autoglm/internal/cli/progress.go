@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +20,8 @@ const plainEvery = 5 * time.Second
 type Progress struct {
 	w     io.Writer
 	label string
-	total int64 // 0 or less: not known
+	unit  string // of the counts; empty for items
+	total int64  // 0 or less: not known
 
 	mu    sync.Mutex
 	bar   *progressbar.ProgressBar // nil without a terminal
@@ -29,7 +32,12 @@ type Progress struct {
 
 // NewProgress starts a step; total of 0 is not known. Nothing is shown with -o json.
 func (a *App) NewProgress(label string, total int64) *Progress {
-	p := &Progress{w: a.Err, label: label, total: total, begun: time.Now()}
+	return a.NewProgressIn("", label, total)
+}
+
+// NewProgressIn is NewProgress for counts in a unit, such as MiB.
+func (a *App) NewProgressIn(unit, label string, total int64) *Progress {
+	p := &Progress{w: a.Err, label: label, unit: unit, total: total, begun: time.Now()}
 	if a.JSON() {
 		p.w = io.Discard
 	}
@@ -39,7 +47,8 @@ func (a *App) NewProgress(label string, total int64) *Progress {
 			shown = -1
 		}
 		p.bar = progressbar.NewOptions64(shown, progressbar.OptionSetWriter(p.w), progressbar.OptionSetDescription(label),
-			progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionThrottle(100*time.Millisecond),
+			progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString(cmp.Or(unit, "it")),
+			progressbar.OptionThrottle(100*time.Millisecond),
 			progressbar.OptionSetWidth(30), progressbar.OptionClearOnFinish(), progressbar.OptionSetPredictTime(total > 0))
 	}
 	return p
@@ -79,15 +88,20 @@ func (p *Progress) Done() {
 	fmt.Fprintln(p.w, p.line())
 }
 
-func (p *Progress) line() string { return progressLine(p.label, p.n, p.total, time.Since(p.begun)) }
+func (p *Progress) line() string {
+	return progressLine(p.label, p.unit, p.n, p.total, time.Since(p.begun))
+}
 
 // progressLine describes the count, the rate and the time left. A total of 0 is not known.
-func progressLine(label string, done, total int64, took time.Duration) string {
+func progressLine(label, unit string, done, total int64, took time.Duration) string {
 	s := fmt.Sprintf("%s: %d", label, done)
 	if total > 0 {
 		s += fmt.Sprintf(" of %d", total)
 	}
-	if took < time.Second {
+	if unit != "" {
+		unit = " " + unit
+	}
+	if s += unit; took < time.Second {
 		return s
 	}
 	s += fmt.Sprintf(" in %v", took.Round(time.Second))
@@ -95,7 +109,7 @@ func progressLine(label string, done, total int64, took time.Duration) string {
 		return s
 	}
 	rate := float64(done) / took.Seconds()
-	s += ", " + Rate(rate)
+	s += ", " + strings.Replace(Rate(rate), "/", unit+"/", 1)
 	if done < total {
 		s += fmt.Sprintf(", %v left", TimeLeft(total-done, rate))
 	}

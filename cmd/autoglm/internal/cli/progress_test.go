@@ -21,6 +21,7 @@ func TestProgressLine(t *testing.T) {
 		{1, 60, 10 * time.Minute, "answered: 1 of 60 in 10m0s, 6.0/h, 9h50m0s left"},
 		{60, 60, 5 * time.Minute, "answered: 60 of 60 in 5m0s, 12/min"},
 	} {
-		require.Equal(t, c.want, progressLine("answered", c.done, c.total, c.took))
+		require.Equal(t, c.want, progressLine("answered", "", c.done, c.total, c.took))
 	}
+	require.Equal(t, "downloading: 440 of 660 MiB in 2s, 220 MiB/s, 1s left", progressLine("downloading", "MiB", 440, 660, 2*time.Second))
 }
