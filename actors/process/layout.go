@@ -65,7 +65,7 @@ func PlanLayout(d Demand) (Layout, error) {
 		return d.planTiny(), nil
 	}
 	l := Layout{Workers: max(d.Workers, 1), Slots: max(d.Slots, 1), Ctx: cmp.Or(d.Ctx, d.trained(ctxDefault)), Weights: d.Weights}
-	for d.Ctx == 0 && l.Ctx > ctxMin && d.shortage(l) != "" {
+	for d.Ctx == 0 && l.Ctx > ctxMin && d.shortage(d.withEmbeddings(l)) != "" {
 		l.Ctx = max(l.Ctx/2, ctxMin)
 	}
 	if l.Shortage = d.shortage(l); l.Shortage != "" && (d.Slots == 0 || d.Ctx == 0) {
@@ -80,6 +80,16 @@ func PlanLayout(d Demand) (Layout, error) {
 	}
 	l.Private = int64(l.Workers) * d.private(l)
 	return l, nil
+}
+
+// withEmbeddings adds the slot that glm-worker allocates for the first embedding request to a chat
+// model. The planned context leaves room for it, and so does affordable. A model is not refused
+// because of it, since most chat models never get such a request.
+func (d Demand) withEmbeddings(l Layout) Layout {
+	if !d.GPU && !d.Shape.Embedding {
+		l.Slots++
+	}
+	return l
 }
 
 // planTiny gives each processor a worker, as far as memory allows.

@@ -32,8 +32,8 @@ func TestPlanLayout(t *testing.T) {
 		"unknown memory":        {smolLM, func(d *Demand) { d.Memory = 0 }, "1 worker with up to 2 threads, 2 slots of 4096 tokens"},
 		"large machine":         {glm9B, func(d *Demand) { d.CPUs, d.Memory = 64, 256e9 }, "4 workers with up to 16 threads, 8 slots of 4096 tokens each"},
 		"fewer slots":           {smolLM, func(d *Demand) { d.Memory = 4e9 }, "1 worker with up to 2 threads, 1 slot of 4096 tokens"},
-		"shorter context":       {smolLM, func(d *Demand) { d.Memory = 2.5e9 }, "1 worker with up to 2 threads, 1 slot of 2048 tokens"},
-		"limits":                {smolLM, func(d *Demand) { d.Limits = Limits{CPU: 1, Memory: 3 << 30} }, "1 worker with 1 thread, 1 slot of 4096 tokens"},
+		"shorter context":       {smolLM, func(d *Demand) { d.Memory = 3e9 }, "1 worker with up to 2 threads, 1 slot of 2048 tokens"},
+		"limits":                {smolLM, func(d *Demand) { d.Limits = Limits{CPU: 1, Memory: 3 << 30} }, "1 worker with 1 thread, 1 slot of 2048 tokens"},
 		"explicit workers":      {smolLM, func(d *Demand) { d.Workers = 2 }, "2 workers with 1 thread, 1 slot of 4096 tokens each"},
 		"explicit threads":      {glm9B, func(d *Demand) { d.CPUs, d.Threads = 8, 4 }, "2 workers with 4 threads, 8 slots"},
 		"explicit slots":        {smolLM, func(d *Demand) { d.Slots = 16 }, "1 worker with up to 2 threads, 16 slots of 4096 tokens"},
@@ -55,6 +55,15 @@ func TestMemoryDoesNotGrowWithTheMachine(t *testing.T) {
 		l, err := PlanLayout(d)
 		require.NoError(t, err)
 		require.Less(t, l.Weights+l.Private, int64(4e9), "%d processors", d.CPUs)
+	}
+}
+
+func TestPlanLeavesRoomForEmbeddingsOfAChatModel(t *testing.T) {
+	d := smolLM
+	for d.Memory = 2.5e9; d.Memory < 12e9; d.Memory += 1e8 {
+		l, err := PlanLayout(d)
+		require.NoError(t, err)
+		require.LessOrEqual(t, l.Weights+l.Private+int64(l.Ctx)*d.Shape.TokenBytes, d.Memory, "%v", l)
 	}
 }
 
