@@ -117,6 +117,9 @@ func lookup(r reference, o Options) (Model, bool, error) {
 			return Model{}, false, err
 		}
 		if len(s.gguf) > 0 {
+			if err := checkGGUFs(r, r.repo, s.gguf); err != nil {
+				return Model{}, false, err
+			}
 			path := filepath.Join(r.repo, s.gguf[0].path)
 			return Model{Name: r.name, Path: path, Bytes: totalBytes(s.gguf), Reference: r.String(), Quant: s.quant}, true, nil
 		}

@@ -179,6 +179,13 @@ func TestLocalFolders(t *testing.T) {
 	require.Zero(t, requests)
 }
 
+func TestFolderWithoutAUsableModel(t *testing.T) {
+	s := oneFile(t)
+	s.refuse(t, t.TempDir(), fault.Refused, "the folder contains no model")
+	pointer := writeFiles(t, t.TempDir(), map[string]string{"m.gguf": "version https://git-lfs.github.com/spec/v1"})
+	s.refuse(t, pointer, fault.Refused, "m.gguf cannot be used")
+}
+
 func TestChooseCacheDir(t *testing.T) {
 	require.Equal(t, "/option", chooseCacheDir("/option", "/variable", "/home/u/.cache", true))
 	require.Equal(t, "/variable", chooseCacheDir("", "/variable", "/home/u/.cache", true))

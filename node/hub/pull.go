@@ -109,12 +109,9 @@ func (p *pull) pullGGUF(ctx context.Context, s selection, dir string) (manifest,
 	if err := p.fetch(ctx, s.gguf, dir, 0); err != nil {
 		return manifest{}, err
 	}
-	for _, f := range s.gguf {
-		if err := checkGGUF(filepath.Join(dir, f.path)); err != nil {
-			p.unusable = true
-			return manifest{}, failure(fault.Refused, p.ref, "%s cannot be used: %s", f.path, err.Error()).
-				WithRemedy("name another quantisation or repository")
-		}
+	if err := checkGGUFs(p.ref, dir, s.gguf); err != nil {
+		p.unusable = true
+		return manifest{}, err
 	}
 	return p.publish(dir, variant, s.quant, s.gguf)
 }
@@ -223,12 +220,15 @@ func (p *pull) quantSelects(quant string, first file) bool {
 	return err == nil && len(s.gguf) > 0 && s.gguf[0] == first
 }
 
-// checkGGUF refuses a file that is damaged or no GGUF file. It accepts tensor types that only newer
-// versions of llama.cpp know, because llama-server may run the file.
-func checkGGUF(path string) error {
-	_, err := gguf.Check(path)
-	if err != nil && (errors.Is(err, gguf.ErrDamaged) || strings.Contains(err.Error(), "not a GGUF file")) {
-		return errors.Unwrap(err)
+// checkGGUFs refuses files in dir that are damaged or no GGUF files. It accepts tensor types that only
+// newer versions of llama.cpp know, because llama-server may run the files.
+func checkGGUFs(r reference, dir string, files []file) error {
+	for _, f := range files {
+		_, err := gguf.Check(filepath.Join(dir, f.path))
+		if err != nil && (errors.Is(err, gguf.ErrDamaged) || strings.Contains(err.Error(), "not a GGUF file")) {
+			return failure(fault.Refused, r, "%s cannot be used: %v", f.path, errors.Unwrap(err)).
+				WithRemedy("name another quantisation or repository")
+		}
 	}
 	return nil
 }

@@ -74,6 +74,9 @@ func selectFiles(r reference, files []file) (selection, error) {
 	case len(models) > 0:
 		return selection{}, failure(fault.NotFound, r, "there is no GGUF file with the quantisation %s", r.quant).
 			WithRemedy("use one of %s", describe(models, func(s selection) string { return cmp.Or(s.quant, s.gguf[0].path) }))
+	case r.origin == localFolder:
+		return selection{}, failure(fault.Refused, r, "the folder contains no model").
+			WithRemedy("name a folder with a GGUF file, or with config.json and model.safetensors; PyTorch files are never read")
 	}
 	return selection{}, failure(fault.Refused, r, "there are neither GGUF files nor safetensors; PyTorch files are never read, because "+
 		"they can contain code").WithRemedy(useGGUF)
