@@ -107,6 +107,25 @@ func TestNoRoleInjection(t *testing.T) {
 	require.Equal(t, "<|ASSISTANT|>X", dig(out, "choices", 0, "message", "content"))
 }
 
+func TestFieldsOfSDKs(t *testing.T) {
+	h, _ := serve(t, &enginetest.Model{}, small, Limits{})
+	chat := func(fields string) string {
+		return `{"messages":[{"role":"assistant","content":"a",` + fields + `},{"role":"user","content":"b"}],"max_tokens":1}`
+	}
+	for _, c := range []struct {
+		path, body string
+		status     int
+	}{
+		{"/v1/embeddings", `{"input":"a","request_id":"r"}`, 200},
+		{"/v1/chat/completions", chat(`"refusal":null,"annotations":null,"audio":null,"function_call":null,"tool_calls":null`), 200},
+		{"/v1/chat/completions", chat(`"function_call":{"name":"f"}`), 400},
+		{"/v1/chat/completions", chat(`"audio":{"id":"a"}`), 400},
+	} {
+		status, out, _ := post(t, h, c.path, c.body)
+		require.Equal(t, c.status, status, "%s: %v", c.body, out)
+	}
+}
+
 func TestChatStream(t *testing.T) {
 	h, _ := serve(t, &enginetest.Model{}, small, Limits{})
 	r, err := http.Post(h.URL+"/v1/chat/completions", "application/json", strings.NewReader(

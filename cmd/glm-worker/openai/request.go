@@ -96,6 +96,7 @@ type embeddingRequest struct {
 	Dimensions     *int            `json:"dimensions"`
 	Truncate       *int            `json:"truncate_prompt_tokens"` // as in vLLM; -1 is the model's context
 	User           json.RawMessage `json:"user"`
+	RequestID      json.RawMessage `json:"request_id"`
 }
 
 type tokenizeRequest struct {
@@ -148,6 +149,11 @@ func (m *message) UnmarshalJSON(b []byte) error {
 		Refusal   json.RawMessage `json:"refusal"`
 		ToolCalls json.RawMessage `json:"tool_calls"`
 
+		// OpenAI's library has these in each answer, and clients send whole answers back.
+		Annotations  json.RawMessage `json:"annotations"`
+		Audio        json.RawMessage `json:"audio"`
+		FunctionCall json.RawMessage `json:"function_call"`
+
 		// Clients send earlier thinking back. It is no part of the prompt.
 		ReasoningContent json.RawMessage `json:"reasoning_content"`
 		Reasoning        json.RawMessage `json:"reasoning"`
@@ -159,6 +165,12 @@ func (m *message) UnmarshalJSON(b []byte) error {
 	}
 	if asks(raw.ToolCalls) {
 		return unsupported("messages.tool_calls", "write the result into a message")
+	}
+	if asks(raw.FunctionCall) {
+		return unsupported("messages.function_call", "write the result into a message")
+	}
+	if asks(raw.Audio) {
+		return unsupported("messages.audio", "this model reads text only")
 	}
 	m.Role = raw.Role
 	if m.Role == "developer" { // OpenAI's newer name
