@@ -66,7 +66,8 @@ func faultOf(err error) *fault {
 		return told
 	case errors.As(err, &long):
 		return refused(http.StatusBadRequest, "invalid_request_error", "context_length_exceeded", "messages",
-			"This model's maximum context length is %d tokens. However, you requested %d tokens (%d in the prompt, %d in the completion). Please shorten either.",
+			"This model's maximum context length is %d tokens. However, you requested %d tokens (%d in the prompt, %d in the completion). "+
+				"Please shorten either, or increase the engine's ctx (model.ctx).",
 			long.Context, long.Prompt+long.Answer, long.Prompt, long.Answer)
 	case errors.As(err, &large):
 		return refused(http.StatusRequestEntityTooLarge, "invalid_request_error", "body_too_large", "",

@@ -294,7 +294,7 @@ func TestFaults(t *testing.T) {
 		{"/v1/chat/completions", `{` + user + `,"chat_template_kwargs":{"enable_thinking":"no"}}`, 400, "invalid_value", "chat_template_kwargs", "true or false"},
 		{"/v1/chat/completions", `{` + user + `,"max_tokens":0}`, 400, "invalid_value", "max_tokens", "at least 1"},
 		{"/v1/chat/completions", `{` + user + `,"max_tokens":500}`, 400, "context_length_exceeded", "messages", "128 tokens. However, you requested 507"},
-		{"/v1/chat/completions", `{"messages":[{"role":"user","content":"` + strings.Repeat("x", 200) + `"}]}`, 400, "context_length_exceeded", "messages", "128"},
+		{"/v1/chat/completions", `{"messages":[{"role":"user","content":"` + strings.Repeat("x", 200) + `"}]}`, 400, "context_length_exceeded", "messages", "model.ctx"},
 		{"/v1/chat/completions", `{` + user + `,"stop":["","b"]}`, 400, "invalid_value", "stop", "1 to 256"},
 		{"/v1/chat/completions", `{` + user + `,"stop":[1]}`, 400, "invalid_value", nil, "list of texts"},
 		{"/v1/chat/completions", `{` + user + `,"ignore_eos":true,"response_format":{"type":"json_object"}}`, 400, "invalid_value", "ignore_eos", "free text"},
