@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"os"
 	"strings"
@@ -340,4 +341,15 @@ func BenchmarkMatcher(b *testing.B) {
 			g.Close()
 		}
 	})
+}
+
+func TestShortContextIsNoWarning(t *testing.T) {
+	m := loaded(t)
+	var log strings.Builder
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	opened(t, m, Shape{Slots: 1, Tokens: m.ContextTrained() / 2, Batch: 64, Threads: 1})
+	require.NotContains(t, log.String(), "n_ctx_train")
+	opened(t, m, Shape{Slots: 1, Tokens: m.ContextTrained() * 2, Batch: 64, Threads: 1})
+	require.Contains(t, log.String(), "n_ctx_train", "a context above the model's own gives wrong answers")
 }

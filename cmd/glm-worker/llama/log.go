@@ -20,6 +20,10 @@ const (
 	levelError = 4
 )
 
+// shortContext is part of llama.cpp's warning that the context is shorter than the model's own. The
+// node plans such a context for most models.
+const shortContext = ") < n_ctx_train ("
+
 // lastError keeps the newest error line: llama.cpp returns only a null pointer and logs the reason.
 var lastError atomic.Pointer[string]
 
@@ -29,7 +33,7 @@ func glmLog(level C.int, text *C.char, _ unsafe.Pointer) {
 		return
 	}
 	line := strings.TrimSpace(C.GoString(text))
-	if line == "" {
+	if line == "" || strings.Contains(line, shortContext) {
 		return
 	}
 	if level == levelError {
