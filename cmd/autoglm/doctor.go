@@ -35,7 +35,7 @@ func newDoctor(app *cli.App) *cobra.Command {
 				return err
 			}
 			o := doctor.Options{Version: app.Version, Worker: func(c *node.Config) error {
-				version, missing := workerVersion(c)
+				version, missing := workerVersion(cmd.Context(), c)
 				if version != "" { // serve builds it
 					return nil
 				}

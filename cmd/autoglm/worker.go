@@ -15,6 +15,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/process"
 	"github.com/open-autoglm/autoglm/node"
+	"github.com/open-autoglm/autoglm/node/engines"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -23,7 +24,7 @@ const workerPackage = "github.com/open-autoglm/autoglm/cmd/glm-worker"
 // findWorker names the binary of the embedded engine in cfg where it needs one. `go install` makes autoglm alone: then the worker of the same version is
 // built on first use and kept in the user's cache directory.
 func findWorker(ctx context.Context, cfg *node.Config, told io.Writer) error {
-	version, missing := workerVersion(cfg)
+	version, missing := workerVersion(ctx, cfg)
 	if version == "" {
 		return missing
 	}
@@ -46,14 +47,29 @@ func findWorker(ctx context.Context, cfg *node.Config, told io.Writer) error {
 
 // workerVersion is the version of the worker that has to be built for cfg; "" if there is one, if cfg needs none, or if it cannot be built. missing says why
 // there is none.
-func workerVersion(cfg *node.Config) (version string, missing error) {
+func workerVersion(ctx context.Context, cfg *node.Config) (version string, missing error) {
 	if cfg.Model.Worker != "" || !slices.ContainsFunc(cfg.Engines, func(e node.EngineConfig) bool { return e.URL == node.EngineEmbedded }) {
 		return "", nil
 	}
-	if _, missing = process.FindWorker(); missing == nil {
+	if _, missing = process.FindWorker(); missing == nil || allOnGPUs(ctx, cfg) {
 		return "", nil
 	}
 	return moduleVersion(debug.ReadBuildInfo()), missing // built from a checkout, it has none: make build makes both
+}
+
+// allOnGPUs reports whether llama-server runs the models of all embedded engines. Such a node needs
+// no glm-worker, which the packages for macOS do not have.
+func allOnGPUs(ctx context.Context, cfg *node.Config) bool {
+	return !slices.ContainsFunc(cfg.Engines, func(e node.EngineConfig) bool {
+		if e.URL != node.EngineEmbedded {
+			return false
+		}
+		if cfg.ModelPath(&e) == "" { // the shipped model always runs on processors
+			return true
+		}
+		gpus, _ := engines.UsableGPUs(ctx, &cfg.Model, &e) // doctor explains an unused GPU
+		return len(gpus) == 0
+	})
 }
 
 // moduleVersion is the version that `go install` built; "" where it was another build.
