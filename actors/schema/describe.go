@@ -40,7 +40,7 @@ func Describe(text []byte) string {
 	if root == nil {
 		return "Answer only with JSON."
 	}
-	d := describer{root: root}
+	d := describer{root: root, choices: map[*object]string{}}
 	v := d.value(root)
 	head := "Answer only with JSON: " + v.phrase + "."
 	if v.phrase == "an object" {
@@ -94,10 +94,11 @@ const (
 
 // describer walks through one schema.
 type describer struct {
-	root   *object
-	path   []*object // the subschemas around the current one
-	visits int
-	size   int // bytes of the lines so far
+	root    *object
+	path    []*object          // the subschemas around the current one
+	choices map[*object]string // phrases of enums, which many $refs may name
+	visits  int
+	size    int // bytes of the lines so far
 }
 
 func (d *describer) value(v any) description {
@@ -158,7 +159,10 @@ func (d *describer) own(s *object) description {
 		if s.has("const") {
 			choices = []any{s.values["const"]}
 		}
-		out.phrase = choicesPhrase(choices)
+		if d.choices[s] == "" {
+			d.choices[s] = choicesPhrase(choices)
+		}
+		out.phrase = d.choices[s]
 		d.size += len(out.phrase)
 		return out
 	}
