@@ -18,7 +18,7 @@ func (w *Worker) down(c actor.Context, why string) {
 	w.Status.set(func(s *EngineState) { s.Healthy, s.Reason = false, why })
 	w.giveBack("engine " + w.Engine.Name() + " is down")
 	if w.models != nil {
-		w.models, w.stock.textsMax = nil, groupTextsMax // It may be another engine when it is back.
+		w.models = nil
 		w.takeBack(c)
 	}
 }
@@ -33,6 +33,7 @@ func (w *Worker) learned(c actor.Context, m models) {
 		w.granted = 0 // so that the dispatcher hears of it also where there is no more room than it knows of
 	}
 	w.models = m.names
+	w.stock.textsMax = min(2*w.stock.textsMax, groupTextsMax) // The refusal that lowered it may have had another cause.
 	w.logHealth(isUp, "")
 	w.Status.set(func(s *EngineState) {
 		if s.Models = m.names; w.breaker.state == Closed { // else a task must tell: probes say no more than that it is there
