@@ -64,7 +64,7 @@ type Count struct {
 	Questions int // that are asked now
 	Answered  int // of them
 	Failed    int // of them
-	Warned    int // of Answered
+	Warned    int // of Answered and Reused
 	Reused    int // cells with an answer of an earlier run
 	Same      int // cells with the question of another cell
 
@@ -112,6 +112,12 @@ func (j *Job) ask(w io.Writer, spec *task.Spec, c *Count) error {
 	k, body, err := j.key(spec)
 	if err != nil {
 		return err
+	}
+	if j.warned { // The batch of an interrupted run may have brought the answer.
+		if answer, warning, err := j.Store.warned(k); warning != "" || err != nil {
+			c.Reused, c.Warned, c.Wide = c.Reused+1, c.Warned+1, c.Wide || enrich.Wide(answer)
+			return err
+		}
 	}
 	if !j.Fresh {
 		if answer, ok, err := j.Store.answer(k); ok || err != nil {
@@ -292,7 +298,7 @@ func (j *Job) take(r *wire.Result, c *Count) error {
 		}
 		return j.Store.fail(k, reason)
 	}
-	if j.Warn != nil && r.Warning != "" && c.Questions > 0 { // The questions of an earlier run are asked again.
+	if j.Warn != nil && r.Warning != "" {
 		j.Warn(r.Warning)
 	}
 	c.Wide = c.Wide || enrich.Wide(r.Answer)

@@ -171,9 +171,9 @@ func (s *Store) warned(k key) (answer, warning string, err error) {
 	return answer, warning, err
 }
 
-// clear forgets the questions of this run.
+// clear forgets the questions and failures of this run, but not its answers.
 func (s *Store) clear() error {
-	for _, q := range []string{"DELETE FROM asked", "DELETE FROM failed", "DELETE FROM warned"} {
+	for _, q := range []string{"DELETE FROM asked", "DELETE FROM failed"} {
 		if _, err := s.exec(own, q); err != nil {
 			return err
 		}
