@@ -16,12 +16,27 @@ type Defaults struct {
 	ReasoningEffort string                     // one of task.ReasoningEfforts; "": the engine decides
 	Params          map[string]json.RawMessage // further fields of the request; a task replaces them one by one
 
-	// NoSchemaPrompt leaves the description of a task's JSON schema out of the messages. It is for
-	// models that were trained on fixed prompts, such as the shipped one.
-	NoSchemaPrompt bool
+	// SchemaPrompt is where the messages describe the JSON schema of a task.
+	SchemaPrompt SchemaPrompt
 	// Scope adds a warning to answers, also to those of whole requests. It may be nil.
 	Scope Scope
 }
+
+// SchemaPrompt is the position of the description of a schema in the messages.
+type SchemaPrompt uint8
+
+const (
+	// SchemaInSystem uses the system message, which the tasks of one job share as a prefix.
+	SchemaInSystem SchemaPrompt = iota
+	// SchemaAfterPrompt appends a short description to the last user message. Small models follow it
+	// better there, but the engine must read it again for each task.
+	SchemaAfterPrompt
+	// SchemaOmitted is for models that were trained on fixed prompts, such as the shipped one.
+	SchemaOmitted
+)
+
+// afterPromptMax is the length of the longest description that SchemaAfterPrompt moves, in bytes.
+const afterPromptMax = 600
 
 // Check returns an Invalid fault whose key is the invalid setting: max_tokens, reasoning_effort,
 // params or params.NAME.

@@ -111,13 +111,24 @@ func (p params) applyFormat(r *Request) (json.RawMessage, []Message) {
 	case f.types == 0:
 		return f.exact, r.Messages
 	case best == 0:
-		return nil, withInstruction(r.Messages, f.prompt, p.noSystem)
+		return nil, p.describedMessages(r)
 	case best == formatObject && f.types&formatSchema != 0:
-		return json.RawMessage(objectFormat), withInstruction(r.Messages, f.prompt, p.noSystem)
-	case r.defaults.NoSchemaPrompt, best == formatObject && !p.needsJSONWord:
+		return json.RawMessage(objectFormat), p.describedMessages(r)
+	case r.defaults.SchemaPrompt == SchemaOmitted, best == formatObject && !p.needsJSONWord:
 		return f.exact, r.Messages
 	}
-	return f.exact, withInstruction(r.Messages, f.prompt, p.noSystem)
+	return f.exact, p.describedMessages(r)
+}
+
+// describedMessages returns a copy of the messages with the description of the format.
+func (p params) describedMessages(r *Request) []Message {
+	text, last := r.format.prompt, len(r.Messages)-1
+	if r.defaults.SchemaPrompt != SchemaAfterPrompt || len(text) > afterPromptMax || last < 0 || r.Messages[last].Role != "user" {
+		return withInstruction(r.Messages, text, p.noSystem)
+	}
+	messages := slices.Clone(r.Messages)
+	messages[last].Content += "\n\n" + text
+	return messages
 }
 
 // withInstruction returns a copy of the messages with a text at the end of the system message, where

@@ -71,7 +71,7 @@ func TestTheModelIsToldTheSchema(t *testing.T) {
 		"after the task's system message": {sent: []Message{{Role: "system", Content: "s"}, user},
 			want: []Message{{Role: "system", Content: "s\n\n" + description}, user}},
 		"without a system role":   {refuse: noSystemRole, sent: []Message{user}, want: []Message{{Role: "user", Content: description + "\n\nq"}}},
-		"not with NoSchemaPrompt": {defaults: Defaults{NoSchemaPrompt: true}, sent: []Message{user}, want: []Message{user}},
+		"not with SchemaOmitted": {defaults: Defaults{SchemaPrompt: SchemaOmitted}, sent: []Message{user}, want: []Message{user}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			engine, first := &recordingEngine{refuse: c.refuse}, c.sent[0]
@@ -215,4 +215,21 @@ func TestCheckAssertsFormatsOfTasks(t *testing.T) {
 	}
 	whole := json.RawMessage(`{"choices":[{"finish_reason":"stop","message":{"content":"{\"a\":\"next week\"}"}}]}`)
 	require.NoError(t, run.Check(format, &task.Answer{Body: whole}), "format is an annotation in a whole request")
+}
+
+func TestASmallModelIsToldTheSchemaAfterThePrompt(t *testing.T) {
+	user, answer := Message{Role: "user", Content: "Classify"}, Message{Role: "assistant", Content: "{"}
+	long := strings.Repeat("x", afterPromptMax+1)
+	for name, c := range map[string]struct {
+		description    string
+		messages, want []Message
+	}{
+		"a short description":    {"Use JSON.", []Message{user}, []Message{{Role: "user", Content: "Classify\n\nUse JSON."}}},
+		"a long one is shared":   {long, []Message{user}, []Message{{Role: "system", Content: long}, user}},
+		"a begun answer is kept": {"Use JSON.", []Message{user, answer}, []Message{{Role: "system", Content: "Use JSON."}, user, answer}},
+	} {
+		r := &Request{Messages: c.messages, format: outputFormat{prompt: c.description}, defaults: Defaults{SchemaPrompt: SchemaAfterPrompt}}
+		require.Equal(t, c.want, params{}.describedMessages(r), name)
+		require.Equal(t, user, r.Messages[0], "the task's messages are unchanged")
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/open-autoglm/autoglm/actors/backoff"
+	"github.com/open-autoglm/autoglm/actors/infer"
 	"github.com/open-autoglm/autoglm/actors/process"
 	"github.com/open-autoglm/autoglm/node/config"
 )
@@ -23,8 +24,7 @@ func (t *Table) makeEmbedded(ctx context.Context, m *instance, c *config.EngineC
 	} else {
 		o := t.poolOptions(c, name, model)
 		o.Binary, o.Workers, o.Slots, o.Ctx, o.Threads, o.AdaptiveThreads = t.o.Config.Model.Worker, p.Workers, p.Slots, p.Ctx, p.Threads, p.Adaptive
-		o.Defaults.NoSchemaPrompt = process.Tiny(p.Weights) // such a model knows only the prompts that it was trained on
-		o.Defaults.Scope = model.scope
+		o.Defaults.SchemaPrompt, o.Defaults.Scope = schemaPromptFor(p.Weights), model.scope
 		m.pool, err = process.NewPool(o)
 	}
 	if err != nil {
@@ -34,6 +34,20 @@ func (t *Table) makeEmbedded(ctx context.Context, m *instance, c *config.EngineC
 	t.planned = append(t.planned, m)
 	t.logPlan(ctx, name, &p)
 	return p.Slots, nil
+}
+
+// smallWeightsMax is the size of the largest model that counts as small, in bytes.
+const smallWeightsMax = 3e9
+
+// schemaPromptFor chooses where a model on processors is told the schema of its answer.
+func schemaPromptFor(weights int64) infer.SchemaPrompt {
+	switch {
+	case process.Tiny(weights): // Such a model knows only the prompts that it was trained on.
+		return infer.SchemaOmitted
+	case weights <= smallWeightsMax:
+		return infer.SchemaAfterPrompt
+	}
+	return infer.SchemaInSystem
 }
 
 // makeCommand makes the pool of a preset or a command. limit is the engine's concurrency.
