@@ -70,7 +70,7 @@ func TestTheModelIsToldTheSchema(t *testing.T) {
 		"in a new system message": {sent: []Message{user}, want: []Message{{Role: "system", Content: description}, user}},
 		"after the task's system message": {sent: []Message{{Role: "system", Content: "s"}, user},
 			want: []Message{{Role: "system", Content: "s\n\n" + description}, user}},
-		"without a system role":   {refuse: noSystemRole, sent: []Message{user}, want: []Message{{Role: "user", Content: description + "\n\nq"}}},
+		"without a system role":  {refuse: noSystemRole, sent: []Message{user}, want: []Message{{Role: "user", Content: description + "\n\nq"}}},
 		"not with SchemaOmitted": {defaults: Defaults{SchemaPrompt: SchemaOmitted}, sent: []Message{user}, want: []Message{user}},
 	} {
 		t.Run(name, func(t *testing.T) {
