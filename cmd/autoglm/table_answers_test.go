@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -14,8 +15,9 @@ import (
 
 // scriptedEngine answers according to the last word of the prompt: "cut" is cut off unless the
 // request has max_tokens, "empty" is empty, "long" counts too few prompt tokens, and "parameters"
-// lists the parameters of the request. Other prompts are given back.
-func scriptedEngine(t *testing.T) node.EngineConfig {
+// lists the parameters of the request. Other prompts are given back. The engine calls the hooks
+// before each answer.
+func scriptedEngine(t *testing.T, hooks ...func()) node.EngineConfig {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var q struct {
 			Messages    []struct{ Content string } `json:"messages,omitempty"`
@@ -27,6 +29,9 @@ func scriptedEngine(t *testing.T) node.EngineConfig {
 		if json.NewDecoder(r.Body).Decode(&q) != nil {
 			http.NotFound(w, r)
 			return
+		}
+		for _, hook := range hooks {
+			hook()
 		}
 		text, finish := q.Messages[len(q.Messages)-1].Content, "stop"
 		switch text[strings.LastIndex(text, " ")+1:] {
@@ -101,6 +106,19 @@ func TestTableWithDoubtfulAnswers(t *testing.T) {
 	require.Equal(t, 3, batch.Warnings)
 	content, _, _ := x.get("/v1/batches/" + batch.ID + "/content?format=jsonl")
 	requireNotes(t, string(content))
+}
+
+func TestAnInterruptedTableKeepsAnswersWithWarnings(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	x := newTables(t, scriptedEngine(t, interrupt))
+	args := []string{x.file("in.csv", "Text\n"+strings.Repeat("word ", 2000)+"long\n"), "--ask", "q=Say {Text}", "--format", "jsonl"}
+	_, _, err := x.run(ctx, "", args...)
+	require.Error(t, err)
+	out, told := x.must(args...)
+	require.Contains(t, told, "0 answered, 0 failed, 1 reused")
+	require.Contains(t, jsonRows(t, out)[0]["warnings"], "truncated prompt")
 }
 
 func TestTableParameters(t *testing.T) {
