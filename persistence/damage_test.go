@@ -235,7 +235,7 @@ func outcome(t *testing.T, dir, want string, key []byte) string {
 	return "refused"
 }
 
-// TestDamageWhileRunning flips a bit of a table under a running node: the next look at the
+// TestDamageWhileRunning flips bits of a table under a running node: the next look at the
 // tables finds it, and then no read gives a short answer.
 func TestDamageWhileRunning(t *testing.T) {
 	t.Run("clear", func(t *testing.T) { damageWhileRunning(t, nil) })
@@ -249,10 +249,14 @@ func damageWhileRunning(t *testing.T, key []byte) {
 	require.NoError(t, err)
 	f, err := os.OpenFile(files[0], os.O_RDWR, 0)
 	require.NoError(t, err)
-	b := make([]byte, 1)
+	// One bit is not enough: in a compressed block, it may redirect a reference to equal bytes.
+	b := make([]byte, 16)
 	_, err = f.ReadAt(b, 1000)
 	require.NoError(t, err)
-	_, err = f.WriteAt([]byte{b[0] ^ 1}, 1000)
+	for i := range b {
+		b[i] ^= 1
+	}
+	_, err = f.WriteAt(b, 1000)
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 	require.Equal(t, fault.Corrupt, fault.KindOf(s.Backup(context.Background(), filepath.Join(t.TempDir(), "backup"))))
