@@ -45,7 +45,7 @@ linters:
         linters: [bodyclose]
       - path: node/guide/ # an example shows fields by their names
         text: S1016
-      - path: actors/input/duration.go # M is what was written
+      - path: actors/format/parse/duration.go # M is what was written
         text: ST1005
       - path: node/compat/ # it reads a file that this project wrote
         text: SA1019

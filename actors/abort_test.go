@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
@@ -18,15 +18,15 @@ import (
 
 // stubborn is an engine that answers "go" and otherwise works until it is told to stop.
 type stubborn struct {
-	*infer.Echo
+	*engine.Echo
 	began, ended chan string
 }
 
 func newStubborn() *stubborn {
-	return &stubborn{infer.NewEcho(infer.EchoOptions{}), make(chan string, 100), make(chan string, 100)}
+	return &stubborn{engine.NewEcho(engine.EchoOptions{}), make(chan string, 100), make(chan string, 100)}
 }
 
-func (e *stubborn) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e *stubborn) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	if r.Messages[0].Content == "go" {
 		return e.Echo.Do(ctx, r)
 	}
@@ -65,7 +65,7 @@ func TestACancelReachesTheEngine(t *testing.T) {
 
 func cancelled(t *testing.T, sys, runs *actors.System, e *stubborn) {
 	cancel := func(id string) {
-		_, err := sys.Router.Ask(t.Context(), tasks.Key(id), &task.Cancel{Reason: "enough"})
+		_, err := sys.Router.Ask(t.Context(), taskactor.Key(id), &task.Cancel{Reason: "enough"})
 		require.NoError(t, err)
 	}
 	submit(t, sys, &task.Spec{ID: "long", Prompt: "for ever"})

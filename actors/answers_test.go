@@ -9,23 +9,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	results "github.com/open-autoglm/autoglm/actors/result"
-	"github.com/open-autoglm/autoglm/actors/source"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
 	"github.com/open-autoglm/autoglm/actors/task"
+	results "github.com/open-autoglm/autoglm/actors/task/result"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
 
 // limitedEngine echoes with some thinking. It cuts off the answer to "long", and has none for "blank".
 type limitedEngine struct {
-	*infer.Echo
+	*engine.Echo
 	prompts sync.Map // the last message of each request
 }
 
-func (e *limitedEngine) Do(_ context.Context, r *infer.Request) (*infer.Response, error) {
+func (e *limitedEngine) Do(_ context.Context, r *engine.Request) (*engine.Response, error) {
 	prompt := strings.TrimSpace(r.Messages[len(r.Messages)-1].Content)
 	e.prompts.Store(prompt, true)
-	res := &infer.Response{Text: prompt, Reasoning: "about " + prompt, FinishReason: "stop", OutputTokens: 1}
+	res := &engine.Response{Text: prompt, Reasoning: "about " + prompt, FinishReason: "stop", OutputTokens: 1}
 	switch prompt {
 	case "long":
 		res.Text, res.FinishReason = "lo", "length"
@@ -36,10 +36,10 @@ func (e *limitedEngine) Do(_ context.Context, r *infer.Request) (*infer.Response
 }
 
 func TestIncompleteAnswersAreNotPassedOn(t *testing.T) {
-	engine := &limitedEngine{Echo: infer.NewEcho(infer.EchoOptions{})}
+	engine := &limitedEngine{Echo: engine.NewEcho(engine.EchoOptions{})}
 	sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) {
-		o.Runner.Fetch = func(context.Context, string) (source.Data, error) {
-			return source.Data{Text: "short\nlong\nshort\n"}, nil
+		o.Runner.Fetch = func(context.Context, string) (fetch.Data, error) {
+			return fetch.Data{Text: "short\nlong\nshort\n"}, nil
 		}
 	}, actors.Engine{Engine: engine, Concurrency: 1})
 	run := func(spec *task.Spec) results.Result {

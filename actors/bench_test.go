@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/persistence"
 )
 
@@ -20,7 +20,7 @@ import (
 func BenchmarkDrain(b *testing.B) {
 	store, err := persistence.Open(persistence.Options{Dir: b.TempDir()})
 	require.NoError(b, err)
-	sys := start(b, store, actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 1024, Prefetch: 1024})
+	sys := start(b, store, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 1024, Prefetch: 1024})
 	b.ResetTimer()
 	began := time.Now()
 	const bulk = 1000
@@ -38,7 +38,7 @@ func BenchmarkDrain(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.N)/time.Since(began).Seconds(), "submits/s")
 	for {
-		var t tasks.Tally
+		var t taskactor.Tally
 		for _, o := range sys.Shards.Owners() {
 			c, err := o.Counters()
 			require.NoError(b, err)

@@ -10,7 +10,7 @@
 //
 //	root ─┬─ shard 0 … n-1 ── entities awake      (package cluster, entity, tasks)
 //	      ├─ dispatcher                           (package dispatch)
-//	      └─ inference actor, one an engine       (package infer)
+//	      └─ inference actor, one an engine       (package engine)
 //
 // Dispatchers and queues of different nodes find each other through package dispatch/remote.
 //

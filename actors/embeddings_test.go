@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -63,7 +63,7 @@ func embedAll(t *testing.T, e *embedder, concurrency int, ids []string, inputs [
 	e.open = make(chan struct{})
 	server := httptest.NewServer(e)
 	t.Cleanup(server.Close)
-	h, err := infer.NewHTTP(infer.HTTPOptions{URL: server.URL})
+	h, err := engine.NewHTTP(engine.HTTPOptions{URL: server.URL})
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
 	sys := start(t, persisttest.NewStore(4), actors.Engine{Engine: h, Endpoints: task.Endpoints(), Concurrency: concurrency, Prefetch: concurrency})

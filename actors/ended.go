@@ -3,16 +3,16 @@ package actors
 import (
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/metrics"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 // endedOf is what the History counts of a final task. Its time in the queue ends with its first attempt, and it ran while engines answered.
-func endedOf(id string, r *task.Record) *meter.Ended {
+func endedOf(id string, r *task.Record) *metrics.Ended {
 	tokens := r.Tokens()
-	e := &meter.Ended{Tenant: tenant.Of(id), Outcome: r.State.String(), Input: tokens.Prompt, Output: tokens.Output, Cost: r.Cost(),
+	e := &metrics.Ended{Tenant: tenant.Of(id), Outcome: r.State.String(), Input: tokens.Prompt, Output: tokens.Output, Cost: r.Cost(),
 		Queue: -1, Run: -1, Total: max(0, r.EndedAt.Sub(r.CreatedAt))}
 	if r.State == task.Failed && r.Error != nil {
 		e.Kind = fault.KindNamed(r.Error.Kind)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -25,7 +25,7 @@ func TestAnEngineWithoutEmbeddings(t *testing.T) {
 	lacks, bad := newLiar(t, "lacks")
 	lacks.lie.Store(&noEmbeddings)
 	bad.Endpoints = task.Endpoints()
-	good := actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Name: "good"}), Endpoints: infer.EchoEndpoints(), Concurrency: 1, Prefetch: 1}
+	good := actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Name: "good"}), Endpoints: engine.EchoEndpoints(), Concurrency: 1, Prefetch: 1}
 	sys := start(t, persisttest.NewStore(1), bad, good)
 	until(t, "both are well", func() bool { return sys.Engines()[0].Healthy && sys.Engines()[1].Healthy })
 	for i := range 50 {
@@ -39,7 +39,7 @@ func TestAnEngineWithoutEmbeddings(t *testing.T) {
 	require.LessOrEqual(t, lacks.asked.Load(), int64(bad.Concurrency), "those that ran when it said so")
 	require.Equal(t, lacks.asked.Load() == 0, slices.Contains(e.Endpoints, task.EndpointEmbeddings))
 	require.Contains(t, e.Endpoints, task.EndpointChat)
-	require.Equal(t, infer.Closed, e.Circuit)
+	require.Equal(t, engine.Closed, e.Circuit)
 }
 
 // TestTheOnlyEngineHasNoEmbeddings: each request fails with its words, and its other work goes on.
@@ -59,7 +59,7 @@ func TestTheOnlyEngineHasNoEmbeddings(t *testing.T) {
 		require.Contains(t, r.Error.Message, "does not support embeddings")
 	}
 	require.LessOrEqual(t, lacks.asked.Load(), int64(e.Concurrency))
-	require.Equal(t, infer.Closed, sys.Engines()[0].Circuit)
+	require.Equal(t, engine.Closed, sys.Engines()[0].Circuit)
 	lacks.lie.Store(nil)
 	submit(t, sys, &task.Spec{ID: "chat", Prompt: "p"})
 	require.Equal(t, task.Completed, await(t, sys, "chat").State)

@@ -6,10 +6,10 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -17,15 +17,15 @@ import (
 // running is an engine's inference actor.
 type running struct {
 	pid    *actor.PID
-	status *infer.Status
+	status *engine.Status
 	idle   <-chan struct{} // closed once it was told to retire and nothing of it is under way
 }
 
 // AddEngine lets an engine take work. Its name must be one that no other has.
 func (s *System) AddEngine(e Engine) error {
-	st := infer.NewStatus(e.Name(), e.Endpoints, infer.Known(e.Engine), e.Named, infer.Aliases(e.Engine)...)
+	st := engine.NewStatus(e.Name(), e.Endpoints, engine.Known(e.Engine), e.Named, engine.Aliases(e.Engine)...)
 	idle := make(chan struct{})
-	w, err := infer.NewWorker(infer.WorkerOptions{
+	w, err := engine.NewWorker(engine.WorkerOptions{
 		Engine: e.Engine, Concurrency: e.Concurrency, Prefetch: e.Prefetch, Spare: e.Spare, Price: e.Price, Knee: e.Knee, Idle: idle,
 		Dispatcher: s.dispatcher, Router: s.Router, Board: s.board, Elsewhere: s.elsewhere, Run: s.opt.Runner, Status: st, Meter: s.opt.Meter, Tracer: s.opt.Tracer, Log: s.opt.Log, Now: s.opt.Now,
 	})
@@ -67,7 +67,7 @@ func (s *System) RemoveEngine(ctx context.Context, name string) error {
 	r := s.engines[i]
 	s.mu.Unlock()
 
-	s.sys.Root.Send(r.pid, infer.Retire{})
+	s.sys.Root.Send(r.pid, engine.Retire{})
 	select {
 	case <-r.idle:
 	case <-ctx.Done():
@@ -82,10 +82,10 @@ func (s *System) RemoveEngine(ctx context.Context, name string) error {
 }
 
 // Engines returns the state of each engine.
-func (s *System) Engines() []infer.EngineState {
+func (s *System) Engines() []engine.EngineState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := make([]infer.EngineState, len(s.engines))
+	out := make([]engine.EngineState, len(s.engines))
 	for i, r := range s.engines {
 		out[i] = r.status.Get()
 	}
@@ -96,7 +96,7 @@ func (s *System) Engines() []infer.EngineState {
 // serve of chats nobody here knows: they are given a chance, once.
 func (s *System) elsewhere(engine string, w *task.Work) bool {
 	self, queue := s.Router.Self(), task.QueueOf(w.Record.Lane())
-	tried := func(node, engine string) bool { n, _ := tasks.Misfits(&w.Record, node, engine); return n > 0 }
+	tried := func(node, engine string) bool { n, _ := taskactor.Misfits(&w.Record, node, engine); return n > 0 }
 	for _, e := range s.Engines() {
 		if e.Name != engine && !e.Draining && task.Serves(task.Offers(e.Models, e.Endpoints, e.Named), queue) && !tried(self, e.Name) {
 			return true

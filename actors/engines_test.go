@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -20,13 +20,13 @@ import (
 
 // guest is an engine that knows whether it has been sent home.
 type guest struct {
-	*infer.Echo
+	*engine.Echo
 	gone  atomic.Bool
 	late  *atomic.Int64 // requests after that
 	asked *atomic.Int64
 }
 
-func (g *guest) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (g *guest) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	g.asked.Add(1)
 	if g.gone.Load() {
 		g.late.Add(1)
@@ -38,7 +38,7 @@ func (g *guest) Do(ctx context.Context, r *infer.Request) (*infer.Response, erro
 func TestEnginesComeAndGo(t *testing.T) {
 	var late, asked atomic.Int64
 	newGuest := func(i int) *guest {
-		return &guest{Echo: infer.NewEcho(infer.EchoOptions{Name: fmt.Sprint("e", i), Latency: time.Millisecond}), late: &late, asked: &asked}
+		return &guest{Echo: engine.NewEcho(engine.EchoOptions{Name: fmt.Sprint("e", i), Latency: time.Millisecond}), late: &late, asked: &asked}
 	}
 	engine := func(g *guest) actors.Engine { return actors.Engine{Engine: g, Concurrency: 8, Prefetch: 8} }
 	old := newGuest(0)
@@ -73,13 +73,13 @@ func TestEnginesComeAndGo(t *testing.T) {
 
 // TestRemovingAnEngineThatHangs: what it never answers is broken off when the time is over, and done by another at no cost of a try.
 func TestRemovingAnEngineThatHangs(t *testing.T) {
-	slow := infer.NewEcho(infer.EchoOptions{Name: "slow", Latency: time.Hour})
+	slow := engine.NewEcho(engine.EchoOptions{Name: "slow", Latency: time.Hour})
 	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: slow, Concurrency: 2, Prefetch: 2})
 	for i := range 4 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("t", i), Prompt: "p"})
 	}
 	require.Eventually(t, func() bool { return sys.Engines()[0].InFlight == 2 }, 10*time.Second, time.Millisecond)
-	require.NoError(t, sys.AddEngine(actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 2}))
+	require.NoError(t, sys.AddEngine(actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 2}))
 	ctx, cancel := context.WithCancel(t.Context())
 	removed := make(chan error)
 	go func() { removed <- sys.RemoveEngine(ctx, "slow") }()

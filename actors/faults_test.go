@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/source"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -29,11 +29,11 @@ import (
 func TestTheDataServersTroubleIsNotTheEngines(t *testing.T) {
 	for _, kind := range []fault.Kind{fault.Unavailable, fault.Overloaded} {
 		t.Run(kind.String(), func(t *testing.T) {
-			e := &moody{Echo: infer.NewEcho(infer.EchoOptions{Latency: time.Millisecond})}
+			e := &moody{Echo: engine.NewEcho(engine.EchoOptions{Latency: time.Millisecond})}
 			e.well.Store(true)
 			sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) {
-				o.Runner.Fetch = func(context.Context, string) (source.Data, error) {
-					return source.Data{}, fault.New(kind, "source.fetch", "", "trouble")
+				o.Runner.Fetch = func(context.Context, string) (fetch.Data, error) {
+					return fetch.Data{}, fault.New(kind, "source.fetch", "", "trouble")
 				}
 			}, actors.Engine{Engine: e, Concurrency: 8, Prefetch: 8})
 			for i := range 40 {
@@ -53,9 +53,9 @@ func TestTheDataServersTroubleIsNotTheEngines(t *testing.T) {
 }
 
 // poison answers 500 to one prompt and is well otherwise.
-type poison struct{ *infer.Echo }
+type poison struct{ *engine.Echo }
 
-func (p poison) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (p poison) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	if r.Messages[0].Content == "poison" {
 		return nil, fault.New(fault.Unavailable, "infer.http", "", "the engine answered 500")
 	}
@@ -65,7 +65,7 @@ func (p poison) Do(ctx context.Context, r *infer.Request) (*infer.Response, erro
 // TestOneBadAnswerDoesNotStopTheEngine: a 500 makes the engine suspect, a probe clears
 // it, and nobody else's task is handed back.
 func TestOneBadAnswerDoesNotStopTheEngine(t *testing.T) {
-	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: poison{infer.NewEcho(infer.EchoOptions{})}, Concurrency: 8, Prefetch: 8})
+	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: poison{engine.NewEcho(engine.EchoOptions{})}, Concurrency: 8, Prefetch: 8})
 	for i := range 500 {
 		p := "p"
 		if i%50 == 0 {
@@ -87,7 +87,7 @@ func TestOneBadAnswerDoesNotStopTheEngine(t *testing.T) {
 
 // crashy makes its inference actor panic once, and counts how many ask it at once.
 type crashy struct {
-	*infer.Echo
+	*engine.Echo
 	crash    atomic.Bool
 	now, top atomic.Int64
 	gate     chan struct{}
@@ -103,7 +103,7 @@ func (m *crashy) Name() string {
 	return m.Echo.Name()
 }
 
-func (m *crashy) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (m *crashy) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	n := m.now.Add(1)
 	defer m.now.Add(-1)
 	for o := m.top.Load(); n > o && !m.top.CompareAndSwap(o, n); o = m.top.Load() {
@@ -119,7 +119,7 @@ func (m *crashy) Do(ctx context.Context, r *infer.Request) (*infer.Response, err
 // TestARestartedWorkerKeepsItsLimit: what a life before had under way is not counted
 // in the next, and no task is lost over it.
 func TestARestartedWorkerKeepsItsLimit(t *testing.T) {
-	e := &crashy{Echo: infer.NewEcho(infer.EchoOptions{}), gate: make(chan struct{})}
+	e := &crashy{Echo: engine.NewEcho(engine.EchoOptions{}), gate: make(chan struct{})}
 	sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) { o.Policy.Timeout, o.Policy.LeaseMargin = 2*time.Second, time.Second },
 		actors.Engine{Engine: e, Concurrency: 4, Prefetch: 4})
 	for i := range 100 {
@@ -140,7 +140,7 @@ func TestARestartedWorkerKeepsItsLimit(t *testing.T) {
 // load. No credit leaks, so every task ends.
 func TestOwnersThatFlapLoseNothing(t *testing.T) {
 	store := persisttest.NewStore(2)
-	sys := start(t, store, actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Latency: time.Millisecond}), Concurrency: 32, Prefetch: 32})
+	sys := start(t, store, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Latency: time.Millisecond}), Concurrency: 32, Prefetch: 32})
 	n := 0
 	for round := range 60 {
 		for range 20 {
@@ -149,7 +149,7 @@ func TestOwnersThatFlapLoseNothing(t *testing.T) {
 			_, w, err := sys.Tasks.First(spec.ID, msg, time.Now)
 			require.NoError(t, err)
 			if sys.Router.Create(t.Context(), []persistence.Write{w})[0] != nil {
-				_, err := sys.Router.Ask(t.Context(), tasks.Key(spec.ID), msg)
+				_, err := sys.Router.Ask(t.Context(), taskactor.Key(spec.ID), msg)
 				require.NoError(t, err)
 			}
 			n++
@@ -183,7 +183,7 @@ func TestAWriteOfUnknownOutcomeIsFoundAgain(t *testing.T) {
 	sys := startWith(t, store, func(o *actors.Options) {
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
 	},
-		actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 4, Prefetch: 4})
+		actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 4, Prefetch: 4})
 	submit(t, sys, &task.Spec{ID: "warm", Prompt: "p"})
 	await(t, sys, "warm")
 	lose.Store(true)
@@ -200,7 +200,7 @@ func TestAWriteOfUnknownOutcomeIsFoundAgain(t *testing.T) {
 // handed back, and runs once the pause is over.
 func TestAPauseCostsNoTries(t *testing.T) {
 	sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) { o.Policy.Timeout, o.Policy.LeaseMargin = time.Second, 200*time.Millisecond },
-		actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Directives: true}), Concurrency: 1, Prefetch: 8})
+		actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Directives: true}), Concurrency: 1, Prefetch: 8})
 	submit(t, sys, &task.Spec{ID: "busy", Prompt: "#echo latency=200ms fail=1 kind=overloaded retry_after=2s\nhello"})
 	for i := range 20 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("t", i), Prompt: "p", Retry: &task.Retry{Attempts: 1}})
@@ -211,15 +211,15 @@ func TestAPauseCostsNoTries(t *testing.T) {
 	require.Equal(t, task.Completed, await(t, sys, "busy").State)
 }
 
-type large struct{ *infer.Echo }
+type large struct{ *engine.Echo }
 
-func (large) Do(context.Context, *infer.Request) (*infer.Response, error) {
-	return &infer.Response{Text: strings.Repeat("<", 9<<20), FinishReason: "stop"}, nil
+func (large) Do(context.Context, *engine.Request) (*engine.Response, error) {
+	return &engine.Response{Text: strings.Repeat("<", 9<<20), FinishReason: "stop"}, nil
 }
 
 // TestAnAnswerTooLargeToKeepFailsAtOnce with the reason, rather than by its lease.
 func TestAnAnswerTooLargeToKeepFailsAtOnce(t *testing.T) {
-	sys := start(t, persisttest.NewStore(1), actors.Engine{Engine: large{infer.NewEcho(infer.EchoOptions{})}, Concurrency: 4, Prefetch: 4})
+	sys := start(t, persisttest.NewStore(1), actors.Engine{Engine: large{engine.NewEcho(engine.EchoOptions{})}, Concurrency: 4, Prefetch: 4})
 	submit(t, sys, &task.Spec{ID: "big", Prompt: "p"})
 	r := await(t, sys, "big")
 	require.Equal(t, task.Failed, r.State)

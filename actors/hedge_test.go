@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/dispatch/hedge"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/hedge"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
@@ -22,7 +22,7 @@ import (
 
 // stalling answers at once, but for one request of so many, which it does not answer until it is stopped or its gate opens.
 type stalling struct {
-	*infer.Echo
+	*engine.Echo
 	every   atomic.Int64 // 0: none
 	asked   atomic.Int64
 	stalled atomic.Int64 // so far
@@ -31,12 +31,12 @@ type stalling struct {
 }
 
 func newStalling(name string, every int64) *stalling {
-	e := &stalling{Echo: infer.NewEcho(infer.EchoOptions{Name: name, Latency: time.Millisecond}), gate: make(chan struct{})}
+	e := &stalling{Echo: engine.NewEcho(engine.EchoOptions{Name: name, Latency: time.Millisecond}), gate: make(chan struct{})}
 	e.every.Store(every)
 	return e
 }
 
-func (e *stalling) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e *stalling) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	if n, every := e.asked.Add(1), e.every.Load(); every > 0 && n%every == 0 {
 		e.stalled.Add(1)
 		select {
@@ -104,7 +104,7 @@ func TestStragglersRunTwice(t *testing.T) {
 	require.Equal(t, bad.stalled.Load(), bad.stopped.Load(), "the slot of each is free again")
 	require.GreaterOrEqual(t, seconds, bad.stalled.Load()-1, "but for one that was itself a second run")
 	for _, e := range sys.Engines() {
-		require.Equal(t, infer.Closed, e.Circuit, "a run that was stopped is no failure")
+		require.Equal(t, engine.Closed, e.Circuit, "a run that was stopped is no failure")
 		require.Equal(t, 4, e.Limit)
 		require.True(t, e.Healthy)
 	}
@@ -368,7 +368,7 @@ func TestAnErrorIsKeptWhereTheOtherRunFindsNoRoom(t *testing.T) {
 	a := newHolding("a")
 	w := newWorld(t, 2, "x", "y")
 	x := w.start("x", hedging, a.engine(8))
-	w.start("y", hedging, actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Name: "b", Models: []string{"other"}}), Concurrency: 1})
+	w.start("y", hedging, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Name: "b", Models: []string{"other"}}), Concurrency: 1})
 	w.spread("x")
 	usual(t, x.System)
 	w.net.setRule(func(_, _, op string, answer bool) (f fate) {
@@ -402,7 +402,7 @@ func TestACancelStopsBothRuns(t *testing.T) {
 	b.hold(make(chan struct{}))
 	submit(t, x.System, &task.Spec{ID: "t", Prompt: "say"})
 	until(t, "both are at it", func() bool { return a.held.Load()+b.held.Load() == 2 })
-	_, err := x.Router.Ask(t.Context(), tasks.Key("t"), &task.Cancel{Reason: "enough"})
+	_, err := x.Router.Ask(t.Context(), taskactor.Key("t"), &task.Cancel{Reason: "enough"})
 	require.NoError(t, err)
 	until(t, "both are stopped", func() bool { return a.held.Load()+b.held.Load() == 0 })
 	until(t, "everything is let go", func() bool { return x.Busy() == 0 })
@@ -411,7 +411,7 @@ func TestACancelStopsBothRuns(t *testing.T) {
 
 // holding is an engine that holds what comes while a gate is set.
 type holding struct {
-	*infer.Echo
+	*engine.Echo
 	mu    sync.Mutex
 	gate  chan struct{}
 	held  atomic.Int64
@@ -421,7 +421,7 @@ type holding struct {
 }
 
 func newHolding(name string) *holding {
-	return &holding{Echo: infer.NewEcho(infer.EchoOptions{Name: name, Latency: time.Millisecond})}
+	return &holding{Echo: engine.NewEcho(engine.EchoOptions{Name: name, Latency: time.Millisecond})}
 }
 
 func (e *holding) engine(n int) actors.Engine {
@@ -435,7 +435,7 @@ func (e *holding) hold(gate chan struct{}) {
 	e.gate = gate
 }
 
-func (e *holding) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e *holding) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	e.asked.Add(1)
 	e.mu.Lock()
 	gate := e.gate

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/infer/enginetest"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/enginetest"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 )
@@ -72,13 +72,13 @@ func (h *hour) boot(node string, engines ...string) *node {
 	var es []actors.Engine
 	for _, name := range engines {
 		e := h.engines[name]
-		c, err := infer.NewHTTP(infer.HTTPOptions{Name: name, URL: "http://" + name + e.Profile().Base, APIKey: e.Profile().Key, Concurrency: engineSlots, Dial: e.Dial})
+		c, err := engine.NewHTTP(engine.HTTPOptions{Name: name, URL: "http://" + name + e.Profile().Base, APIKey: e.Profile().Key, Concurrency: engineSlots, Dial: e.Dial})
 		require.NoError(h.t, err)
 		h.t.Cleanup(c.Close)
 		es = append(es, actors.Engine{Engine: c, Concurrency: engineSlots, Prefetch: engineSlots})
 	}
 	return h.start(node, func(o *actors.Options) {
-		o.Policy, o.Reconcile = tasks.DefaultPolicy(rand.Float64), 0
+		o.Policy, o.Reconcile = taskactor.DefaultPolicy(rand.Float64), 0
 	}, es...)
 }
 

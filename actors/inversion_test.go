@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 )
 
@@ -25,11 +25,11 @@ type arrivals struct {
 
 // turnedIn is an engine that notes who came, and answers after a moment once all may.
 type turnedIn struct {
-	*infer.Echo
+	*engine.Echo
 	*arrivals
 }
 
-func (e turnedIn) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e turnedIn) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	e.mu.Lock()
 	e.ids = append(e.ids, r.Key[:strings.LastIndexByte(r.Key, '/')])
 	e.mu.Unlock()
@@ -49,7 +49,7 @@ func TestInversion(t *testing.T) {
 	came := &arrivals{open: make(chan struct{})}
 	var nodes []*node
 	for _, name := range []string{"a", "b", "c"} {
-		e := turnedIn{infer.NewEcho(infer.EchoOptions{Latency: 5 * time.Millisecond}), came}
+		e := turnedIn{engine.NewEcho(engine.EchoOptions{Latency: 5 * time.Millisecond}), came}
 		nodes = append(nodes, w.start(name, func(o *actors.Options) { o.Reconcile = time.Hour }, actors.Engine{Engine: e, Concurrency: slots, Prefetch: ahead}))
 	}
 	w.spread("a", "b", "c")

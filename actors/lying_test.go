@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -42,7 +42,7 @@ func (l *liar) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(*lie)(w, r)
 		return
 	}
-	var q struct{ Messages []infer.Message }
+	var q struct{ Messages []engine.Message }
 	_ = json.Unmarshal(body, &q)
 	p := q.Messages[0].Content
 	l.mu.Lock()
@@ -86,7 +86,7 @@ func newLiar(t *testing.T, name string) (*liar, actors.Engine) {
 	l := &liar{told: map[string]int{}}
 	s := httptest.NewServer(l)
 	t.Cleanup(s.Close)
-	h, err := infer.NewHTTP(infer.HTTPOptions{Name: name, URL: s.URL, MaxBody: 256 << 10})
+	h, err := engine.NewHTTP(engine.HTTPOptions{Name: name, URL: s.URL, MaxBody: 256 << 10})
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
 	return l, actors.Engine{Engine: h, Concurrency: 8, Prefetch: 8}
@@ -114,7 +114,7 @@ func TestALyingEngine(t *testing.T) {
 				require.Equal(t, 1, times, p)
 			}
 			require.Less(t, liar.asked.Load(), int64(60), "of %d tasks", n)
-			require.NotEqual(t, infer.Closed, sys.Engines()[0].Circuit)
+			require.NotEqual(t, engine.Closed, sys.Engines()[0].Circuit)
 			require.False(t, sys.Engines()[0].Healthy)
 			require.Contains(t, sys.Engines()[0].Reason, "it keeps failing")
 		})
@@ -131,7 +131,7 @@ func TestALiarThatMends(t *testing.T) {
 	for i := range n {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("t", i), Prompt: fmt.Sprint("say ", i)})
 	}
-	require.Eventually(t, func() bool { return sys.Engines()[0].Circuit == infer.Open }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return sys.Engines()[0].Circuit == engine.Open }, 10*time.Second, time.Millisecond)
 	asked := liar.asked.Load()
 	require.Less(t, asked, int64(40), "of %d tasks", n)
 	liar.lie.Store(nil)
@@ -139,7 +139,7 @@ func TestALiarThatMends(t *testing.T) {
 		require.Equal(t, task.Completed, await(t, sys, fmt.Sprint("t", i)).State)
 	}
 	st := sys.Engines()[0]
-	require.Equal(t, infer.Closed, st.Circuit)
+	require.Equal(t, engine.Closed, st.Circuit)
 	require.True(t, st.Healthy)
 	for p, times := range liar.told {
 		require.Equal(t, 1, times, p)

@@ -2,7 +2,7 @@ package actors
 
 import (
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/cluster"
 )
 
@@ -21,7 +21,7 @@ func (s *System) measured(kinds []cluster.Kind) []cluster.Kind {
 		open, _ := e.Outside()
 		of := s.opt.Meter.Kinds.Of(k.Name(), k.Types(), open)
 		count := func(entity.Note) {} // the task's Observer counts
-		if k.Name() != tasks.KindName {
+		if k.Name() != taskactor.KindName {
 			count = s.observe(k.Name(), nil)
 		}
 		all[i] = e.Measured(entity.Measure{Handled: of.Handled, Recovered: of.Recovered, Note: func(n entity.Note) {

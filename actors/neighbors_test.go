@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/quota"
-	"github.com/open-autoglm/autoglm/actors/quotas"
-	"github.com/open-autoglm/autoglm/actors/source"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -28,14 +28,14 @@ import (
 // tarpit answers what is in no tarpit at once, and all else when nobody waits any more.
 type tarpit struct{ began, ended chan string }
 
-func (p tarpit) fetch(ctx context.Context, url string) (source.Data, error) {
+func (p tarpit) fetch(ctx context.Context, url string) (fetch.Data, error) {
 	if !strings.Contains(url, "tarpit") {
-		return source.Data{Text: "data"}, nil
+		return fetch.Data{Text: "data"}, nil
 	}
 	p.began <- url
 	<-ctx.Done()
 	p.ended <- url
-	return source.Data{}, fault.New(fault.Timeout, "source.fetch", "", "no answer")
+	return fetch.Data{}, fault.New(fault.Timeout, "source.fetch", "", "no answer")
 }
 
 func newTarpit() tarpit { return tarpit{make(chan string, 1000), make(chan string, 1000)} }
@@ -44,7 +44,7 @@ func newTarpit() tarpit { return tarpit{make(chan string, 1000), make(chan strin
 func TestDataThatHangsTakesNoSlot(t *testing.T) {
 	pit := newTarpit()
 	sys := startWith(t, persisttest.NewStore(2), func(o *actors.Options) { o.Runner.Fetch = pit.fetch },
-		actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 4, Prefetch: 4})
+		actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 4, Prefetch: 4})
 	for i := range 100 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("/evil/", i), Prompt: "p", DataURL: "http://tarpit/x"})
 	}
@@ -69,7 +69,7 @@ func TestDataOfManyTenantsThatHangs(t *testing.T) {
 	sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) {
 		o.Runner.Fetch = pit.fetch
 		o.Now = func() time.Time { return began.Add(20 * time.Since(began)) } // it waits a second to see whose data comes at once
-	}, actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 16, Prefetch: 16})
+	}, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 16, Prefetch: 16})
 	for i := range 60 {
 		for j := range 20 {
 			submit(t, sys, &task.Spec{ID: fmt.Sprintf("/hangs%d/%d", i, j), Prompt: "p", DataURL: "http://tarpit/x"})
@@ -87,10 +87,10 @@ func TestDataOfManyTenantsThatHangs(t *testing.T) {
 // TestACancelReachesAFetch: nobody waits for data that nobody wants.
 func TestACancelReachesAFetch(t *testing.T) {
 	pit := newTarpit()
-	sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) { o.Runner.Fetch = pit.fetch }, actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 1})
+	sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) { o.Runner.Fetch = pit.fetch }, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 1})
 	submit(t, sys, &task.Spec{ID: "t", Prompt: "p", DataURL: "http://tarpit/t"})
 	took(t, pit.began, "http://tarpit/t")
-	_, err := sys.Router.Ask(t.Context(), tasks.Key("t"), &task.Cancel{})
+	_, err := sys.Router.Ask(t.Context(), taskactor.Key("t"), &task.Cancel{})
 	require.NoError(t, err)
 	took(t, pit.ended, "http://tarpit/t")
 	until(t, "everything is let go", func() bool { return sys.Busy() == 0 })
@@ -101,13 +101,13 @@ func TestACancelReachesAFetch(t *testing.T) {
 func TestACancelledRunIsCharged(t *testing.T) {
 	e := newStubborn()
 	sys := start(t, persisttest.NewStore(1), actors.Engine{Engine: e, Concurrency: 1})
-	require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 1_000_000}}))
+	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 1_000_000}}))
 	until(t, "it knows", func() bool { return knows(sys, "acme") && sys.Quota.Room("acme", 5, 1) > 0 })
 	for i := range 2 {
 		id := fmt.Sprint("/acme/", i)
 		submit(t, sys, &task.Spec{ID: id, Prompt: strings.Repeat("long ", 400)}) // 500 tokens of prompt, 128 of an answer
 		took(t, e.began, id+"/1")
-		_, err := sys.Router.Ask(t.Context(), tasks.Key(id), &task.Cancel{})
+		_, err := sys.Router.Ask(t.Context(), taskactor.Key(id), &task.Cancel{})
 		require.NoError(t, err)
 		took(t, e.ended, id+"/1")
 	}
@@ -128,11 +128,11 @@ func submitTo(t *testing.T, sys *actors.System, model string, spec *task.Spec) {
 
 // doors is an engine that answers a prompt once its door is open.
 type doors struct {
-	*infer.Echo
+	*engine.Echo
 	by map[string]chan struct{}
 }
 
-func (e doors) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e doors) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	select {
 	case <-e.by[r.Messages[0].Content]:
 		return e.Echo.Do(ctx, r)
@@ -143,10 +143,10 @@ func (e doors) Do(ctx context.Context, r *infer.Request) (*infer.Response, error
 
 // TestAnEndedTaskFreesItsQuota at once, also where others' tasks wait for the slot that it had.
 func TestAnEndedTaskFreesItsQuota(t *testing.T) {
-	full := doors{infer.NewEcho(infer.EchoOptions{Name: "full", Models: []string{"m"}}), map[string]chan struct{}{"mine": make(chan struct{}), "others'": make(chan struct{})}}
+	full := doors{engine.NewEcho(engine.EchoOptions{Name: "full", Models: []string{"m"}}), map[string]chan struct{}{"mine": make(chan struct{}), "others'": make(chan struct{})}}
 	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: full, Concurrency: 2, Prefetch: 8}, named("idle", "x"))
 	defer close(full.by["others'"])
-	require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 1}}))
+	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 1}}))
 	until(t, "it knows", func() bool { return sys.Quota.Room("acme", 5, 9) == 1 })
 	runs := func(id string) {
 		until(t, id+" is claimed", func() bool {

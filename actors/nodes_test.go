@@ -13,30 +13,30 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 func echo(n int) actors.Engine {
-	return actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: n, Prefetch: n}
+	return actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: n, Prefetch: n}
 }
 
 // gated is an engine that answers once its gate is open.
 type gated struct {
-	*infer.Echo
+	*engine.Echo
 	gate chan struct{}
 	busy atomic.Int64
 }
 
 func newGated() *gated {
-	return &gated{Echo: infer.NewEcho(infer.EchoOptions{}), gate: make(chan struct{})}
+	return &gated{Echo: engine.NewEcho(engine.EchoOptions{}), gate: make(chan struct{})}
 }
 
-func (g *gated) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (g *gated) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	g.busy.Add(1)
 	defer g.busy.Add(-1)
 	select {
@@ -52,7 +52,7 @@ func (g *gated) engine(n int) actors.Engine { return actors.Engine{Engine: g, Co
 // owned reads a task's record from the memory of its shard, whoever owns it.
 func (w *world) record(n *node, id string) task.Record {
 	w.t.Helper()
-	r, _, err := n.Tasks.Load(w.disks.Memory(n.Router.ShardOf(tasks.Key(id))), id)
+	r, _, err := n.Tasks.Load(w.disks.Memory(n.Router.ShardOf(taskactor.Key(id))), id)
 	require.NoError(w.t, err)
 	return r
 }
@@ -60,7 +60,7 @@ func (w *world) record(n *node, id string) task.Record {
 // once fails unless the task ended with exactly one result.
 func (w *world) once(n *node, id string) {
 	w.t.Helper()
-	facts, err := n.Tasks.History(w.disks.Memory(n.Router.ShardOf(tasks.Key(id))), id, 0)
+	facts, err := n.Tasks.History(w.disks.Memory(n.Router.ShardOf(taskactor.Key(id))), id, 0)
 	require.NoError(w.t, err)
 	answers := 0
 	for _, f := range facts {
@@ -259,14 +259,14 @@ func TestAStopInOrderGivesBackWhatRuns(t *testing.T) {
 // lastWord is an engine that answers as it is stopped.
 type lastWord struct{ *gated }
 
-func (e lastWord) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e lastWord) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	_, _ = e.gated.Do(ctx, r)
 	return e.Echo.Do(context.WithoutCancel(ctx), r)
 }
 
 // lingers is an engine whose actor stops no sooner than it may.
 type lingers struct {
-	*infer.Echo
+	*engine.Echo
 	stopping atomic.Bool
 	may      chan struct{}
 }
@@ -283,7 +283,7 @@ func TestAStopInOrderKeepsTheLastAnswers(t *testing.T) {
 	w := newWorld(t, 2, "a", "b")
 	a := w.start("a", func(o *actors.Options) { o.Reconcile = time.Hour })
 	g := newGated()
-	last := &lingers{Echo: infer.NewEcho(infer.EchoOptions{Name: "last", Models: []string{"x"}}), may: make(chan struct{})}
+	last := &lingers{Echo: engine.NewEcho(engine.EchoOptions{Name: "last", Models: []string{"x"}}), may: make(chan struct{})}
 	b := w.start("b", nil, actors.Engine{Engine: lastWord{g}, Concurrency: 8}, actors.Engine{Engine: last, Concurrency: 1})
 	w.spread("a")
 	for i := range 8 {
@@ -392,7 +392,7 @@ func TestARoughNetwork(t *testing.T) {
 	names := []string{"a", "b", "c"}
 	nodes := map[string]*node{}
 	for _, n := range names {
-		nodes[n] = w.start(n, nil, actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Latency: time.Millisecond}), Concurrency: 8, Prefetch: 8})
+		nodes[n] = w.start(n, nil, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Latency: time.Millisecond}), Concurrency: 8, Prefetch: 8})
 	}
 	w.spread(names...)
 	w.net.setRule(rough(rand.New(rand.NewPCG(seed, 2)), 0.05, 0.1, 5*time.Millisecond))
@@ -436,7 +436,7 @@ func resubmit(ctx context.Context, from *node, id string) error {
 		return err
 	}
 	if err = from.Router.Create(ctx, []persistence.Write{write})[0]; fault.KindOf(err) == fault.Conflict {
-		_, err = from.Router.Ask(ctx, tasks.Key(id), msg) // a try whose answer was lost made it, and it went on
+		_, err = from.Router.Ask(ctx, taskactor.Key(id), msg) // a try whose answer was lost made it, and it went on
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -53,7 +53,7 @@ func TestOrder(t *testing.T) {
 			const shards = 16
 			came := &arrivals{open: make(chan struct{})}
 			engine := func() actors.Engine {
-				return actors.Engine{Engine: turnedIn{infer.NewEcho(infer.EchoOptions{Latency: 20 * time.Millisecond}), came}, Concurrency: c.slots, Prefetch: c.slots}
+				return actors.Engine{Engine: turnedIn{engine.NewEcho(engine.EchoOptions{Latency: 20 * time.Millisecond}), came}, Concurrency: c.slots, Prefetch: c.slots}
 			}
 			var systems []*actors.System
 			if len(c.nodes) == 1 {

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/infer/enginetest"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/enginetest"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -142,7 +142,7 @@ func TestARequestThatIsAlwaysRefused(t *testing.T) {
 		_, _ = io.WriteString(w, `{"data":[{"id":"m"}],"choices":[{"message":{"content":"a"},"finish_reason":"stop"}]}`)
 	}))
 	t.Cleanup(s.Close)
-	h, err := infer.NewHTTP(infer.HTTPOptions{Name: "e", URL: s.URL})
+	h, err := engine.NewHTTP(engine.HTTPOptions{Name: "e", URL: s.URL})
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
 	sys := start(t, persisttest.NewStore(1), actors.Engine{Engine: h, Concurrency: 1})
@@ -180,7 +180,7 @@ func TestAnEngineWithLessRoomThanConfigured(t *testing.T) {
 		_, _ = io.WriteString(w, `{"choices":[{"message":{"content":"a"},"finish_reason":"stop"}]}`)
 	}))
 	t.Cleanup(s.Close)
-	h, err := infer.NewHTTP(infer.HTTPOptions{Name: "e", URL: s.URL})
+	h, err := engine.NewHTTP(engine.HTTPOptions{Name: "e", URL: s.URL})
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
 	sys := startWith(t, persisttest.NewStore(2), func(o *actors.Options) { o.Policy.BackoffMin = time.Millisecond }, actors.Engine{Engine: h, Concurrency: 32, Prefetch: 32})

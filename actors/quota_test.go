@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/quota"
-	"github.com/open-autoglm/autoglm/actors/quotas"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -26,11 +26,11 @@ type crowd struct{ now, most atomic.Int64 }
 
 // counted is an engine that a crowd goes through.
 type counted struct {
-	*infer.Echo
+	*engine.Echo
 	*crowd
 }
 
-func (e counted) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e counted) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	n := e.now.Add(1)
 	defer e.now.Add(-1)
 	for old := e.most.Load(); n > old && !e.most.CompareAndSwap(old, n); old = e.most.Load() {
@@ -39,7 +39,7 @@ func (e counted) Do(ctx context.Context, r *infer.Request) (*infer.Response, err
 }
 
 func (c *crowd) engine(slots int) actors.Engine {
-	return actors.Engine{Engine: counted{infer.NewEcho(infer.EchoOptions{Latency: 2 * time.Millisecond}), c}, Concurrency: slots, Prefetch: slots}
+	return actors.Engine{Engine: counted{engine.NewEcho(engine.EchoOptions{Latency: 2 * time.Millisecond}), c}, Concurrency: slots, Prefetch: slots}
 }
 
 // knows tells whether a node has heard of a tenant's quota. Room does not: there is none before it has heard of anything, and all of it after an
@@ -58,7 +58,7 @@ func TestAQuotaHoldsOverNodes(t *testing.T) {
 		nodes = append(nodes, w.start(name, nil, limited.engine(8)))
 	}
 	w.spread("a", "b", "c")
-	require.NoError(t, quotas.New(nodes[0].Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 4}}))
+	require.NoError(t, quotaactor.New(nodes[0].Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 4}}))
 	for _, n := range nodes {
 		until(t, "it knows of the quota", func() bool { return knows(n.System, "acme") })
 	}
@@ -76,7 +76,7 @@ func TestAQuotaHoldsOverNodes(t *testing.T) {
 // TestTokensAreCharged: a tenant whose tokens are used up waits, and nobody else does.
 func TestTokensAreCharged(t *testing.T) {
 	sys := start(t, persisttest.NewStore(2), echo(8))
-	require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 60}}))
+	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 60}}))
 	until(t, "it knows", func() bool { return knows(sys, "acme") && sys.Quota.Room("acme", 5, 1<<20) > 0 })
 	for i := range 20 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("/acme/", i), Prompt: "p", MaxTokens: 1000})
@@ -93,11 +93,11 @@ func TestAWrongCountBlocksNoTenant(t *testing.T) {
 	answer := `{"data":[{"id":"m"}],"choices":[{"message":{"content":"x"},"finish_reason":"stop"}],"usage":{"prompt_tokens":2000000000,"completion_tokens":2000000000}}`
 	s := httptest.NewServer(http.HandlerFunc(text(200, answer)))
 	t.Cleanup(s.Close)
-	h, err := infer.NewHTTP(infer.HTTPOptions{Name: "liar", URL: s.URL})
+	h, err := engine.NewHTTP(engine.HTTPOptions{Name: "liar", URL: s.URL})
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
 	sys := start(t, persisttest.NewStore(1), actors.Engine{Engine: h, Concurrency: 1})
-	require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 1_000_000}}))
+	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 1_000_000}}))
 	until(t, "it knows", func() bool { return knows(sys, "acme") && sys.Quota.Room("acme", 5, 1) > 0 })
 	for i := range 5 {
 		id := fmt.Sprint("/acme/", i)
@@ -111,9 +111,9 @@ func TestAWrongCountBlocksNoTenant(t *testing.T) {
 
 // TestAPauseFreesTheQuota: what an engine gives back, or fails, while it wants to be left alone, leaves room for another one at once.
 func TestAPauseFreesTheQuota(t *testing.T) {
-	moody := actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Name: "moody", Directives: true}), Concurrency: 4, Prefetch: 4}
+	moody := actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Name: "moody", Directives: true}), Concurrency: 4, Prefetch: 4}
 	sys := start(t, persisttest.NewStore(2), moody)
-	require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 4}}))
+	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 4}}))
 	until(t, "it knows", func() bool { n := sys.Quota.Room("acme", 5, 1<<20); return n > 0 && n <= 4 })
 	for i := range 8 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("/acme/", i), Prompt: "#echo fail=always kind=overloaded retry_after=1h\nx"})
@@ -125,9 +125,9 @@ func TestAPauseFreesTheQuota(t *testing.T) {
 // TestOldTasksOfATenant wait in everybody's queue: who claims them there charges them to whom they are.
 func TestOldTasksOfATenant(t *testing.T) {
 	sys := start(t, persisttest.NewStore(2), echo(8))
-	require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "default", Hard: quota.Limits{Running: 4}}))
+	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "default", Hard: quota.Limits{Running: 4}}))
 	until(t, "it knows", func() bool { n := sys.Quota.Room("default", 5, 1<<20); return n > 0 && n <= 4 })
-	old := tasks.NewKind(tasks.Policy{Fair: func() bool { return false }}, nil, nil) // as a program of before journals a task
+	old := taskactor.NewKind(taskactor.Policy{Fair: func() bool { return false }}, nil, nil) // as a program of before journals a task
 	for i := range 8 {
 		id := fmt.Sprint("/acme/", i)
 		_, w, err := old.First(id, &task.Submit{Spec: &task.Spec{ID: id, Prompt: "p"}, Model: "m"}, time.Now)
@@ -148,7 +148,7 @@ func TestANewQuotaLetsAllNodesIn(t *testing.T) {
 		nodes = append(nodes, w.start(name, nil, echo(1)))
 	}
 	w.spread("a", "b", "c")
-	require.NoError(t, quotas.New(nodes[0].Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Bytes: 2000, Queued: 50}}))
+	require.NoError(t, quotaactor.New(nodes[0].Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Bytes: 2000, Queued: 50}}))
 	for _, n := range nodes {
 		until(t, "it knows of the quota", func() bool { _, ok := n.Quota.Terms("acme"); return ok })
 	}
@@ -161,9 +161,9 @@ func TestANewQuotaLetsAllNodesIn(t *testing.T) {
 // TestASwapKeepsTheQuota: what an engine that is being removed still runs counts, and its room is there for others when it has ended.
 func TestASwapKeepsTheQuota(t *testing.T) {
 	old := newGated()
-	next := infer.NewEcho(infer.EchoOptions{Name: "next"})
+	next := engine.NewEcho(engine.EchoOptions{Name: "next"})
 	sys := start(t, persisttest.NewStore(2), old.engine(4))
-	require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 2}}))
+	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 2}}))
 	until(t, "it knows", func() bool { return knows(sys, "acme") && sys.Quota.Room("acme", 5, 9) == 2 })
 	for i := range 8 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("/acme/", i), Prompt: "p"})
@@ -198,7 +198,7 @@ func TestANewOwnerLendsAtOnce(t *testing.T) {
 	}
 	a, b, c := w.start("a", slow, echo(1)), w.start("b", slow, echo(1)), w.start("c", slow, echo(1))
 	w.spread("a")
-	require.NoError(t, quotas.New(a.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 4, RequestsPerMinute: 100, Queued: 50}}))
+	require.NoError(t, quotaactor.New(a.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{Running: 4, RequestsPerMinute: 100, Queued: 50}}))
 	for _, n := range []*node{a, b, c} {
 		until(t, "it knows of the quota", func() bool { return knows(n.System, "acme") })
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -63,7 +63,7 @@ func TestTimeToRecover(t *testing.T) {
 			p := &patient{liar: &liar{told: map[string]int{}}}
 			s := httptest.NewServer(p)
 			t.Cleanup(s.Close)
-			h, err := infer.NewHTTP(infer.HTTPOptions{Name: "e", URL: s.URL, MaxBody: 256 << 10})
+			h, err := engine.NewHTTP(engine.HTTPOptions{Name: "e", URL: s.URL, MaxBody: 256 << 10})
 			require.NoError(t, err)
 			t.Cleanup(h.Close)
 			sys := startWith(t, persisttest.NewStore(4), func(o *actors.Options) { o.Policy.Attempts, o.Reconcile = 30, time.Hour }, actors.Engine{Engine: h, Concurrency: slots, Prefetch: slots})

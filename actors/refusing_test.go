@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -32,7 +32,7 @@ func TestAnEngineThatRefusesAll(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			refuses, bad := newLiar(t, "refuses")
 			refuses.lie.Store(&refusal)
-			good := infer.NewEcho(infer.EchoOptions{Name: "good", Latency: 5 * time.Millisecond})
+			good := engine.NewEcho(engine.EchoOptions{Name: "good", Latency: 5 * time.Millisecond})
 			sys := startWith(t, persisttest.NewStore(2), func(o *actors.Options) { o.Policy.Attempts = 10 }, bad, actors.Engine{Engine: good, Concurrency: 8, Prefetch: 8})
 			until(t, "both are well", func() bool { return sys.Engines()[0].Healthy && sys.Engines()[1].Healthy })
 			for i := range 200 {
@@ -50,7 +50,7 @@ func TestAnEngineThatRefusesAll(t *testing.T) {
 // TestTheOnlyEngineRefusesAll: its key expired overnight. The tasks wait for a new one, as they would for an engine that is down; who says how often to try is taken
 // at their word.
 func TestTheOnlyEngineRefusesAll(t *testing.T) {
-	const few = infer.BreakerRun - 2 // else its circuit opens, and they wait for seconds
+	const few = engine.BreakerRun - 2 // else its circuit opens, and they wait for seconds
 	refuses, e := newLiar(t, "refuses")
 	refusal := refusals["its key has expired"]
 	refuses.lie.Store(&refusal)
@@ -129,9 +129,9 @@ func TestTooLongForOneOfTwoEnginesFarFromTheShard(t *testing.T) {
 }
 
 // hung answers probes, and nothing else.
-type hung struct{ *infer.Echo }
+type hung struct{ *engine.Echo }
 
-func (hung) Do(ctx context.Context, _ *infer.Request) (*infer.Response, error) {
+func (hung) Do(ctx context.Context, _ *engine.Request) (*engine.Response, error) {
 	<-ctx.Done()
 	return nil, fault.New(fault.Timeout, "infer.http", "hung", "%w", ctx.Err())
 }
@@ -139,11 +139,11 @@ func (hung) Do(ctx context.Context, _ *infer.Request) (*infer.Response, error) {
 // TestAnEngineThatHangs says that it is well, as one does whose loop is stuck behind its API. It is found out, and then costs one task a try at a time.
 func TestAnEngineThatHangs(t *testing.T) {
 	sys := startWith(t, persisttest.NewStore(2), func(o *actors.Options) { o.Policy.Timeout = 20 * time.Millisecond },
-		actors.Engine{Engine: hung{infer.NewEcho(infer.EchoOptions{})}, Concurrency: 8, Prefetch: 8})
+		actors.Engine{Engine: hung{engine.NewEcho(engine.EchoOptions{})}, Concurrency: 8, Prefetch: 8})
 	for i := range 100 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("t", i), Prompt: "p"})
 	}
-	until(t, "it is found out", func() bool { return sys.Engines()[0].Circuit == infer.Open })
+	until(t, "it is found out", func() bool { return sys.Engines()[0].Circuit == engine.Open })
 	tries := 0
 	for i := range 100 {
 		r, _, err := sys.Tasks.Load(cluster.Reader{Context: t.Context(), Router: sys.Router}, fmt.Sprint("t", i))
@@ -165,7 +165,7 @@ func TestATenantCannotOpenTheCircuit(t *testing.T) {
 		_, _ = io.WriteString(w, `{"choices":[{"message":{"content":"a"},"finish_reason":"stop"}]}`)
 	}))
 	t.Cleanup(s.Close)
-	h, err := infer.NewHTTP(infer.HTTPOptions{Name: "e", URL: s.URL, Models: []string{"m"}, MaxBody: 256 << 10})
+	h, err := engine.NewHTTP(engine.HTTPOptions{Name: "e", URL: s.URL, Models: []string{"m"}, MaxBody: 256 << 10})
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
 	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: h, Concurrency: 4, Prefetch: 4})
@@ -176,7 +176,7 @@ func TestATenantCannotOpenTheCircuit(t *testing.T) {
 		r := await(t, sys, fmt.Sprint("/evil/", i))
 		require.Equal(t, task.Failed, r.State)
 		require.EqualValues(t, 1, r.Attempt, "no engine would do better")
-		require.Equal(t, infer.Closed, sys.Engines()[0].Circuit)
+		require.Equal(t, engine.Closed, sys.Engines()[0].Circuit)
 	}
 	submit(t, sys, &task.Spec{ID: "/good/t", Prompt: "p"})
 	require.Equal(t, task.Completed, await(t, sys, "/good/t").State)

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
@@ -32,7 +32,7 @@ type overseen struct {
 	tokens map[string]float64
 }
 
-func (e *overseen) Do(ctx context.Context, q *infer.Request) (*infer.Response, error) {
+func (e *overseen) Do(ctx context.Context, q *engine.Request) (*engine.Response, error) {
 	e.note(q.Key[:strings.LastIndexByte(q.Key, '/')])
 	return e.mockGPU.Do(ctx, q)
 }

@@ -19,10 +19,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
@@ -89,12 +89,12 @@ func (e *mockGPU) Models(context.Context) ([]string, error) {
 	return []string{"m"}, nil
 }
 
-func (e *mockGPU) Do(_ context.Context, q *infer.Request) (*infer.Response, error) {
+func (e *mockGPU) Do(_ context.Context, q *engine.Request) (*engine.Response, error) {
 	r := e.trace[q.Key[:strings.LastIndexByte(q.Key, '/')]]
 	e.began.CompareAndSwap(0, time.Now().UnixNano())
 	e.prefill(r)
 	time.Sleep(time.Duration(r.output) * decodeEach / speedUp)
-	return &infer.Response{Text: "a", FinishReason: "stop", PromptTokens: r.input, OutputTokens: r.output}, nil
+	return &engine.Response{Text: "a", FinishReason: "stop", PromptTokens: r.input, OutputTokens: r.output}, nil
 }
 
 // mockBatches is an engine that answers a batch as a whole, when its longest answer is there: as those without continuous batching
@@ -112,7 +112,7 @@ type formed struct {
 	done chan struct{}
 }
 
-func (e *mockBatches) Do(_ context.Context, q *infer.Request) (*infer.Response, error) {
+func (e *mockBatches) Do(_ context.Context, q *engine.Request) (*engine.Response, error) {
 	e.began.CompareAndSwap(0, time.Now().UnixNano())
 	r := e.trace[q.Key[:strings.LastIndexByte(q.Key, '/')]]
 	e.joining.Lock()
@@ -132,7 +132,7 @@ func (e *mockBatches) Do(_ context.Context, q *infer.Request) (*infer.Response, 
 		e.run(b)
 	}
 	<-b.done
-	return &infer.Response{Text: "a", FinishReason: "stop", PromptTokens: r.input, OutputTokens: r.output}, nil
+	return &engine.Response{Text: "a", FinishReason: "stop", PromptTokens: r.input, OutputTokens: r.output}, nil
 }
 
 func (e *mockBatches) run(b *formed) {
@@ -214,7 +214,7 @@ func replay(t *testing.T, rows []request, engines, slots, blocks int, whole bool
 	now := time.Now()
 	o := options(store, es...)
 	o.Rules = rules
-	kind := tasks.NewKind(o.Policy, nil, nil)
+	kind := taskactor.NewKind(o.Policy, nil, nil)
 	var ws []persistence.Write
 	for i, r := range rows {
 		id := fmt.Sprintf("t%06d", i)
@@ -263,7 +263,7 @@ const (
 func openTrace(t *testing.T, excerpt, whole, source string) *os.File {
 	t.Helper()
 	if os.Getenv(replayEnv) == "" {
-		f, err := os.Open(filepath.Join("testdata", excerpt))
+		f, err := os.Open(filepath.Join("pipeline", "testdata", excerpt))
 		require.NoError(t, err)
 		return f
 	}

@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
 
 // slowEngine answers after its counters were read a number of times.
 type slowEngine struct {
-	*infer.Echo
+	*engine.Echo
 	readings atomic.Uint64
 	enough   uint64
 	done     chan struct{}
@@ -30,7 +30,7 @@ func (e *slowEngine) Counters(context.Context) uint64 {
 	return n
 }
 
-func (e *slowEngine) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e *slowEngine) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	select {
 	case <-e.done:
 	case <-ctx.Done():
@@ -40,7 +40,7 @@ func (e *slowEngine) Do(ctx context.Context, r *infer.Request) (*infer.Response,
 
 // The engine needs seven checks of one second each, which is longer than the timeout and the lease.
 func TestAnAttemptWithProgressOutlastsItsLease(t *testing.T) {
-	e := &slowEngine{Echo: infer.NewEcho(infer.EchoOptions{}), enough: 7, done: make(chan struct{})}
+	e := &slowEngine{Echo: engine.NewEcho(engine.EchoOptions{}), enough: 7, done: make(chan struct{})}
 	sys := startWith(t, persisttest.NewStore(2), func(o *actors.Options) {
 		o.Policy.Renewable, o.Policy.Timeout, o.Policy.LeaseMargin = true, 4*time.Second, time.Second
 	}, actors.Engine{Engine: e, Concurrency: 2})

@@ -16,20 +16,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/source"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
 
-//go:embed testdata/hotpot-20.jsonl
+//go:embed pipeline/testdata/hotpot-20.jsonl
 var hotpot []byte
 
 // scholar answers by what it is asked, so that an answer shows the question that it was to, and holds every question after a number of them.
 type scholar struct {
-	*infer.Echo
+	*engine.Echo
 	mu    sync.Mutex
 	asked map[string]int // by task and whole conversation
 	left  int            // questions that are answered
@@ -37,10 +37,10 @@ type scholar struct {
 }
 
 func newScholar(left int) *scholar {
-	return &scholar{Echo: infer.NewEcho(infer.EchoOptions{}), asked: map[string]int{}, left: left, held: make(chan struct{})}
+	return &scholar{Echo: engine.NewEcho(engine.EchoOptions{}), asked: map[string]int{}, left: left, held: make(chan struct{})}
 }
 
-func (s *scholar) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (s *scholar) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	s.mu.Lock()
 	said, err := json.Marshal(r.Messages)
 	if err != nil {
@@ -65,7 +65,7 @@ func (s *scholar) Do(ctx context.Context, r *infer.Request) (*infer.Response, er
 	case plan || strings.HasPrefix(last, "That answer does not keep"):
 		text = fmt.Sprintf(`{"hops":["who: %d","what: %d"]}`, len(r.Messages), len(last))
 	}
-	return &infer.Response{Text: text, FinishReason: "stop", Model: r.Model, PromptTokens: 1, OutputTokens: 1}, nil
+	return &engine.Response{Text: text, FinishReason: "stop", Model: r.Model, PromptTokens: 1, OutputTokens: 1}, nil
 }
 
 const planSchema = `{"type":"json_schema","json_schema":{"name":"plan","schema":{"type":"object","required":["hops"],"properties":{"hops":{"type":"array","minItems":2,"items":{"type":"string"}}}}}}`
@@ -115,8 +115,8 @@ func TestHopsSurviveTheirNode(t *testing.T) {
 		w := newWorld(t, 2, "a", "b")
 		sum := sha256.Sum256(hotpot)
 		fetch := func(o *actors.Options) {
-			o.Runner.Fetch = func(context.Context, string) (source.Data, error) {
-				return source.Data{Text: string(hotpot), MediaType: "application/x-ndjson", SHA256: hex.EncodeToString(sum[:]), Bytes: int64(len(hotpot))}, nil
+			o.Runner.Fetch = func(context.Context, string) (fetch.Data, error) {
+				return fetch.Data{Text: string(hotpot), MediaType: "application/x-ndjson", SHA256: hex.EncodeToString(sum[:]), Bytes: int64(len(hotpot))}, nil
 			}
 		}
 		first, second := newScholar(left), newScholar(1<<30)
@@ -163,7 +163,7 @@ func TestHopsSurviveTheirNode(t *testing.T) {
 			require.LessOrEqual(t, again, 8)
 			for _, s := range specs {
 				w.once(on, s.ID)
-				facts, err := on.Tasks.History(w.disks.Memory(on.Router.ShardOf(tasks.Key(s.ID))), s.ID, 0)
+				facts, err := on.Tasks.History(w.disks.Memory(on.Router.ShardOf(taskactor.Key(s.ID))), s.ID, 0)
 				require.NoError(t, err)
 				answers := 0
 				for _, f := range facts {
@@ -188,12 +188,12 @@ func TestDataIsFetchedOnceAndMustStay(t *testing.T) {
 	fetched := 0
 	text := "one\ntwo\nthree\n"
 	fetch := func(o *actors.Options) {
-		o.Runner.Fetch = func(context.Context, string) (source.Data, error) {
+		o.Runner.Fetch = func(context.Context, string) (fetch.Data, error) {
 			mu.Lock()
 			defer mu.Unlock()
 			fetched++
 			sum := sha256.Sum256([]byte(text))
-			return source.Data{Text: text, SHA256: hex.EncodeToString(sum[:])}, nil
+			return fetch.Data{Text: text, SHA256: hex.EncodeToString(sum[:])}, nil
 		}
 	}
 	store := persisttest.NewStore(1)

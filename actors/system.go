@@ -11,19 +11,19 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/open-autoglm/autoglm/actors/callback"
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/dispatch/fair"
-	"github.com/open-autoglm/autoglm/actors/dispatch/hedge"
-	"github.com/open-autoglm/autoglm/actors/dispatch/remote"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/meter"
-	"github.com/open-autoglm/autoglm/actors/queue"
-	"github.com/open-autoglm/autoglm/actors/quotas"
+	"github.com/open-autoglm/autoglm/actors/metrics"
+	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/fair"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/hedge"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/remote"
+	"github.com/open-autoglm/autoglm/actors/pipeline/queue"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/supervise"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cluster/seal"
 	"github.com/open-autoglm/autoglm/cluster/trace"
@@ -33,14 +33,14 @@ import (
 
 // Engine is one engine and how much it may be asked at once.
 type Engine struct {
-	infer.Engine
+	engine.Engine
 	Endpoints   []string // of OpenAI's API, that it serves; none: chat
 	Named       bool     // it takes no tasks that name no model
 	Concurrency int
 	Knee        bool // how much of Concurrency is worth it is found out
 	Prefetch    int
-	Price       infer.Price // of its tokens
-	Spare       int         // of Concurrency: what a tenant leaves to others, however many calls it has under way
+	Price       engine.Price // of its tokens
+	Spare       int          // of Concurrency: what a tenant leaves to others, however many calls it has under way
 }
 
 // Options configure a System. Node, Store, Runner and Meter are needed.
@@ -52,13 +52,13 @@ type Options struct {
 	Rumor     func([]byte)  // see cluster.Options; may be nil
 	Store     persistence.Store
 	Engines   []Engine
-	Policy    tasks.Policy
+	Policy    taskactor.Policy
 	Window    dispatch.Window
 	Fair      fair.Policy
 	Rules     dispatch.Rules
-	Hedge     hedge.Rule                           // zero: no attempt is run twice
-	Callbacks func(callback.Asker) tasks.Callbacks // nil: nothing calls back
-	Runner    *infer.Runner
+	Hedge     hedge.Rule                               // zero: no attempt is run twice
+	Callbacks func(callback.Asker) taskactor.Callbacks // nil: nothing calls back
+	Runner    *engine.Runner
 	Kinds     []cluster.Kind        // a user's own, beside the task
 	IdleAfter time.Duration         // an actor of a user's kind without a message for so long leaves memory; 0: 30 s
 	Reconcile time.Duration         // how often queues are compared with the exact counters; 0: 10 s
@@ -68,7 +68,7 @@ type Options struct {
 	Keys      *seal.Keys            // see cluster.Options; may be nil
 	MaySeal   func() error          // see cluster.Options; may be nil
 	MayErase  func(shard int) error // see cluster.Options; may be nil
-	Meter     *meter.Meter
+	Meter     *metrics.Meter
 	Now       func() time.Time
 	Mono      func() time.Duration // what leases are measured by; nil: cluster.Monotonic
 	Log       *slog.Logger
@@ -82,7 +82,7 @@ type System struct {
 	Tasks  *entity.Kind[task.Record, task.Fact]
 	Router *cluster.Router
 	Shards *cluster.Shards
-	Quota  *quotas.Desk
+	Quota  *quotaactor.Desk
 
 	opt        Options
 	sys        *actor.ActorSystem
@@ -90,7 +90,7 @@ type System struct {
 	cures      []*supervise.Strategy
 	dispatcher *actor.PID
 	board      *hedge.Board
-	tasks      *tasks.Task
+	tasks      *taskactor.Task
 	tuning     atomic.Pointer[dispatch.Tuning]
 	engines    []*running // by the order in which they were added
 	parts      []dispatch.Part
@@ -103,7 +103,7 @@ type System struct {
 	mu     sync.Mutex
 	queues map[*cluster.Owner]*queue.Queue
 	open   map[*cluster.Owner]bool // those of queues that can be used: the owner is published
-	tokens infer.Estimators
+	tokens engine.Estimators
 }
 
 // Start is New and System.Start.
@@ -126,7 +126,7 @@ func New(o Options) (*System, error) {
 	if o.Mono == nil {
 		o.Mono = cluster.Monotonic()
 	}
-	s := &System{opt: o, held: task.NewHeld(o.Mono), watch: newWatch(), queues: map[*cluster.Owner]*queue.Queue{}, open: map[*cluster.Owner]bool{}, tokens: infer.Estimators{}}
+	s := &System{opt: o, held: task.NewHeld(o.Mono), watch: newWatch(), queues: map[*cluster.Owner]*queue.Queue{}, open: map[*cluster.Owner]bool{}, tokens: engine.Estimators{}}
 	s.sys = actor.NewActorSystem(
 		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(quieter{o.Log.Handler()}) }),
 		actor.WithDeadLetterRequestLogging(false)) // a message to an entity that went to sleep is ordinary
@@ -148,7 +148,7 @@ func New(o Options) (*System, error) {
 		return nil, err
 	}
 	s.Router = s.Shards.Router()
-	s.Quota = quotas.NewDesk(quotas.Options{Router: s.Router, Alone: o.Mesh == nil, Boot: s.bootOr, Mono: o.Mono, Log: o.Log, Changed: func() { s.sys.Root.Send(s.dispatcher, dispatch.Again{}) }})
+	s.Quota = quotaactor.NewDesk(quotaactor.Options{Router: s.Router, Alone: o.Mesh == nil, Boot: s.bootOr, Mono: o.Mono, Log: o.Log, Changed: func() { s.sys.Root.Send(s.dispatcher, dispatch.Again{}) }})
 	if s.board, err = hedge.NewBoard(o.Hedge, o.Now); err != nil {
 		return nil, err
 	}
@@ -159,11 +159,11 @@ func New(o Options) (*System, error) {
 	}
 	s.dispatcher = s.root.Spawn(b)
 	s.remote = s.newRemote()
-	var callbacks tasks.Callbacks
+	var callbacks taskactor.Callbacks
 	if o.Callbacks != nil {
 		callbacks = o.Callbacks(s.Router)
 	}
-	s.tasks = tasks.New(s.hooked(o.Policy), callbacks, s.observe(tasks.KindName, s.finished))
+	s.tasks = taskactor.New(s.hooked(o.Policy), callbacks, s.observe(taskactor.KindName, s.finished))
 	s.Tasks = s.tasks.Kind()
 	o.Runner.Learn = s.learn
 	return s, nil
@@ -172,7 +172,7 @@ func New(o Options) (*System, error) {
 // Start lets the engines work and the shards open as the store gains their lead; see Shards.Ready. These kinds are served beside Options.Kinds.
 // Call it once. Stop also ends what New made.
 func (s *System) Start(kinds ...cluster.Kind) error {
-	s.Shards.Start(s.measured(slices.Concat([]cluster.Kind{s.Tasks.Register(), quotas.Kind()}, s.opt.Kinds, kinds))...)
+	s.Shards.Start(s.measured(slices.Concat([]cluster.Kind{s.Tasks.Register(), quotaactor.Kind()}, s.opt.Kinds, kinds))...)
 	s.Quota.Start()
 	for _, e := range s.opt.Engines {
 		if err := s.AddEngine(e); err != nil {
@@ -187,7 +187,7 @@ func (s *System) Start(kinds ...cluster.Kind) error {
 // batching says what the dispatcher needs of this system.
 func (s *System) batching() dispatch.Options {
 	b := dispatch.Options{Quota: s.Quota, Tuned: s.tuning.Load, Claim: s.claim, Estimate: s.estimate, Resync: s.resync, Parts: s.partsNow, Late: s.board.Late, Now: s.opt.Now, Log: s.opt.Log,
-		Arrived: func(w *task.Work) { w.Arrive(tasks.Teller(s.Router), s.held) }}
+		Arrived: func(w *task.Work) { w.Arrive(taskactor.Teller(s.Router), s.held) }}
 	if s.opt.Mesh != nil {
 		b.AskRemote = func(models []string) { s.remote.Ask(models) }
 		b.LateRemote = func(w *task.Work) bool { return s.remote.Second(w) }
@@ -205,8 +205,8 @@ func (s *System) partsNow() []dispatch.Part {
 }
 
 // claim says for whom a claim is: this node, in this life of its process. It runs after credit was given, so after Start.
-func (s *System) claim(engine string) *tasks.Claim {
-	return &tasks.Claim{Node: s.Router.Self(), Boot: s.boot(), Engine: engine}
+func (s *System) claim(engine string) *taskactor.Claim {
+	return &taskactor.Claim{Node: s.Router.Self(), Boot: s.boot(), Engine: engine}
 }
 
 // bootOr is boot for quotas: who is alone need not be told apart.
@@ -232,11 +232,11 @@ func (s *System) newRemote() *remote.Service {
 	return remote.New(remote.Options{Router: s.Router, Owned: s.queue, All: s.openQueues, Held: s.held, Board: s.board, Now: s.opt.Now, Log: s.opt.Log,
 		Visit: func(w *task.Work) { s.sys.Root.Send(s.dispatcher, &dispatch.Visit{Work: w}) },
 		Ended: func(w *task.Work, a task.Answer, err error, broken bool) {
-			if of, ends := infer.Ends(w, s.opt.Meter, err, broken); ends {
-				infer.Postman{Router: s.Router, Meter: s.opt.Meter, Log: s.opt.Log}.Bring(w, a, of)
+			if of, ends := engine.Ends(w, s.opt.Meter, err, broken); ends {
+				engine.Postman{Router: s.Router, Meter: s.opt.Meter, Log: s.opt.Log}.Bring(w, a, of)
 			}
 		},
-		Ready: func(q dispatch.Queue, name tasks.QueueName, at time.Time) {
+		Ready: func(q dispatch.Queue, name taskactor.QueueName, at time.Time) {
 			s.sys.Root.Send(s.dispatcher, &dispatch.Ready{Queue: q, Name: name, At: at})
 		}})
 }
@@ -268,7 +268,7 @@ func (s *System) supervise() (entities actor.SupervisorStrategy, err error) {
 
 // opening gives a shard that is about to open its queue.
 func (s *System) opening(o *cluster.Owner) map[string][]cluster.Observer {
-	q := queue.New(o, func(q *queue.Queue, name tasks.QueueName, at time.Time) {
+	q := queue.New(o, func(q *queue.Queue, name taskactor.QueueName, at time.Time) {
 		s.sys.Root.Send(s.dispatcher, &dispatch.Ready{Queue: q, Name: name, At: at})
 		s.remote.Waits(q.Shard(), name, at)
 	})
@@ -278,7 +278,7 @@ func (s *System) opening(o *cluster.Owner) map[string][]cluster.Observer {
 	s.mu.Lock()
 	s.queues[o] = q
 	s.mu.Unlock()
-	return map[string][]cluster.Observer{tasks.IndexReady: {q.Observe}}
+	return map[string][]cluster.Observer{taskactor.IndexReady: {q.Observe}}
 }
 
 func (s *System) opened(o *cluster.Owner) {
@@ -331,7 +331,7 @@ func (s *System) resync() {
 		q.Announce()
 	}
 	for _, e := range es {
-		s.sys.Root.Send(e.pid, infer.Resync{})
+		s.sys.Root.Send(e.pid, engine.Resync{})
 	}
 }
 
@@ -342,7 +342,7 @@ const toolCost = 100
 func (s *System) estimate(w *task.Work) (prompt, all int) {
 	ms := w.Record.Conversation()
 	if raw := w.Record.Spec.Request; len(raw) > 0 {
-		ms = []infer.Message{{Content: string(raw)}} // its quotes and braces count too: near enough to fill a batch
+		ms = []engine.Message{{Content: string(raw)}} // its quotes and braces count too: near enough to fill a batch
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -354,7 +354,7 @@ func (s *System) estimate(w *task.Work) (prompt, all int) {
 	return prompt, prompt + s.tokens.Output(l.Model, w.Record.Spec.MaxTokens)
 }
 
-func (s *System) learn(model string, ms []infer.Message, promptTokens, outputTokens int) {
+func (s *System) learn(model string, ms []engine.Message, promptTokens, outputTokens int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.tokens.Observe(model, ms, promptTokens, outputTokens)
@@ -390,10 +390,10 @@ func (s *System) observe(kind string, also func(entity.Note)) func(entity.Note) 
 }
 
 // History is what happened to tasks on this node in the last hour.
-func (s *System) History() *meter.History { return s.opt.Meter.History }
+func (s *System) History() *metrics.History { return s.opt.Meter.History }
 
 // Tenants counts what each tenant does.
-func (s *System) Tenants() *meter.Tenants { return s.opt.Meter.Tenants }
+func (s *System) Tenants() *metrics.Tenants { return s.opt.Meter.Tenants }
 
 // finished counts tasks as they become final.
 func (s *System) finished(n entity.Note) {
@@ -402,7 +402,7 @@ func (s *System) finished(n entity.Note) {
 	}
 	if r, ok := n.State.(task.Record); ok && r.State.Final() && r.UpdatedAt.Equal(r.EndedAt) {
 		s.opt.Meter.Finished.WithLabelValues(r.State.String()).Inc()
-		s.opt.Meter.Observe(meter.PhaseTotal, r.EndedAt.Sub(r.CreatedAt))
+		s.opt.Meter.Observe(metrics.PhaseTotal, r.EndedAt.Sub(r.CreatedAt))
 	}
 }
 
@@ -469,7 +469,7 @@ func (s *System) handBack(left []*task.Work) {
 			continue
 		}
 		g.Go(func() error {
-			_, err := s.Router.Ask(ctx, tasks.Key(w.ID), &task.Return{Attempt: w.Attempt, Epoch: w.Epoch, Reason: "node " + s.Router.Self() + " stopped", Free: true})
+			_, err := s.Router.Ask(ctx, taskactor.Key(w.ID), &task.Return{Attempt: w.Attempt, Epoch: w.Epoch, Reason: "node " + s.Router.Self() + " stopped", Free: true})
 			return err
 		})
 	}

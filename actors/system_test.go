@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/metrics"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -45,12 +45,12 @@ func startWith(t testing.TB, store persistence.Store, change func(*actors.Option
 }
 
 func options(store persistence.Store, engines ...actors.Engine) actors.Options {
-	m := meter.New(prometheus.NewRegistry())
-	policy := tasks.DefaultPolicy(rand.Float64)
+	m := metrics.New(prometheus.NewRegistry())
+	policy := taskactor.DefaultPolicy(rand.Float64)
 	policy.BackoffMin, policy.BackoffMax = 5*time.Millisecond, 20*time.Millisecond
 	return actors.Options{
 		Node: "n1", Store: store, Engines: engines, Policy: policy, Window: dispatch.DefaultWindow(), Reconcile: 250 * time.Millisecond,
-		Runner: &infer.Runner{Meter: m, Now: time.Now}, Meter: m, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		Runner: &engine.Runner{Meter: m, Now: time.Now}, Meter: m, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -74,7 +74,7 @@ func await(t testing.TB, sys *actors.System, id string) task.Record {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	changed, stop := sys.Router.Watch(tasks.Key(id))
+	changed, stop := sys.Router.Watch(taskactor.Key(id))
 	defer stop()
 	for {
 		r, _, err := sys.Tasks.Load(cluster.Reader{Context: ctx, Router: sys.Router}, id)
@@ -93,7 +93,7 @@ func await(t testing.TB, sys *actors.System, id string) task.Record {
 func TestTasksAreAnswered(t *testing.T) {
 	// A machine that is busy must not make a roll call find a work missing that is about to arrive.
 	patient := func(o *actors.Options) { o.Reconcile = time.Hour }
-	sys := startWith(t, persisttest.NewStore(4), patient, actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 32, Prefetch: 8})
+	sys := startWith(t, persisttest.NewStore(4), patient, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 32, Prefetch: 8})
 	const n = 2000
 	for i := range n {
 		submit(t, sys, &task.Spec{ID: fmt.Sprintf("t%d", i), Prompt: fmt.Sprintf("say %d", i)})
@@ -107,7 +107,7 @@ func TestTasksAreAnswered(t *testing.T) {
 }
 
 func TestFailingAttemptsAreRetriedThenGivenUp(t *testing.T) {
-	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Directives: true}), Concurrency: 4, Prefetch: 2})
+	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Directives: true}), Concurrency: 4, Prefetch: 2})
 	submit(t, sys, &task.Spec{ID: "twice", Prompt: "#echo fail=2 kind=timeout\nhello"})
 	submit(t, sys, &task.Spec{ID: "always", Prompt: "#echo fail=always kind=timeout\nhello"})
 	submit(t, sys, &task.Spec{ID: "refused", Prompt: "#echo fail=always kind=invalid\nhello"})
@@ -128,7 +128,7 @@ func TestFailingAttemptsAreRetriedThenGivenUp(t *testing.T) {
 }
 
 func TestStepsSeeTheAnswersBefore(t *testing.T) {
-	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{}), Concurrency: 4})
+	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 4})
 	submit(t, sys, &task.Spec{ID: "steps", Prompt: "one", Steps: task.Texts("two", "three")})
 	r := await(t, sys, "steps")
 	require.Equal(t, task.Completed, r.State)
@@ -140,7 +140,7 @@ func TestStepsSeeTheAnswersBefore(t *testing.T) {
 // moody is an engine that is not well until it is told so, and counts who asked it
 // all the same.
 type moody struct {
-	*infer.Echo
+	*engine.Echo
 	well  atomic.Bool
 	asked atomic.Int64
 }
@@ -152,7 +152,7 @@ func (m *moody) Health(context.Context) error {
 	return fault.New(fault.Unavailable, "moody", "", "not now")
 }
 
-func (m *moody) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (m *moody) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	m.asked.Add(1)
 	if err := m.Health(ctx); err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (m *moody) Do(ctx context.Context, r *infer.Request) (*infer.Response, erro
 // TestAnEngineThatIsDownCostsNoTries: while an engine starts, or is down, tasks wait;
 // they do not spend their attempts on it.
 func TestAnEngineThatIsDownCostsNoTries(t *testing.T) {
-	e := &moody{Echo: infer.NewEcho(infer.EchoOptions{})}
+	e := &moody{Echo: engine.NewEcho(engine.EchoOptions{})}
 	sys := start(t, persisttest.NewStore(2), actors.Engine{Engine: e, Concurrency: 4, Prefetch: 4})
 	for i := range 20 {
 		submit(t, sys, &task.Spec{ID: fmt.Sprint("t", i), Prompt: "p"})

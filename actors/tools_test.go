@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/egress"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/outbound/egress"
 	"github.com/open-autoglm/autoglm/actors/quota"
-	"github.com/open-autoglm/autoglm/actors/quotas"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
@@ -83,7 +83,7 @@ func tools(t *testing.T, n int) actors.Engine {
 }
 
 func named(name string, models ...string) actors.Engine {
-	return actors.Engine{Engine: infer.NewEcho(infer.EchoOptions{Name: name, Models: models}), Concurrency: 4, Prefetch: 4}
+	return actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{Name: name, Models: models}), Concurrency: 4, Prefetch: 4}
 }
 
 // TestEachStepGoesToItsModel: two engines with a model each, on two nodes. Every question waits for the one that its step names, and a tool's for neither.
@@ -215,7 +215,7 @@ func TestToolsAreCharged(t *testing.T) {
 	for _, path := range []string{"/", "/no"} {
 		shop := newWorkshop(t, 1<<30)
 		sys := start(t, persisttest.NewStore(2), tools(t, 4))
-		require.NoError(t, quotas.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 300}}))
+		require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerMinute: 300}}))
 		until(t, "it knows", func() bool { return knows(sys, "acme") && sys.Quota.Room("acme", 5, 1<<20) > 0 })
 		for i := range 20 {
 			for _, whose := range []string{"acme", "other"} {
@@ -234,12 +234,12 @@ func TestToolsAreCharged(t *testing.T) {
 
 // slowly is an engine that has something to do before a request.
 type slowly struct {
-	*infer.Echo
+	*engine.Echo
 	mu             sync.Mutex
 	ready, request time.Duration // how long each may take
 }
 
-func (e *slowly) Ready(ctx context.Context, _ *infer.Request) error {
+func (e *slowly) Ready(ctx context.Context, _ *engine.Request) error {
 	until, _ := ctx.Deadline()
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -247,7 +247,7 @@ func (e *slowly) Ready(ctx context.Context, _ *infer.Request) error {
 	return nil
 }
 
-func (e *slowly) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (e *slowly) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	until, _ := ctx.Deadline()
 	e.mu.Lock()
 	e.request = time.Until(until)
@@ -257,7 +257,7 @@ func (e *slowly) Do(ctx context.Context, r *infer.Request) (*infer.Response, err
 
 // TestWhatAnEngineDoesBeforehandIsNoneOfTheTimeout: but of the lease.
 func TestWhatAnEngineDoesBeforehandIsNoneOfTheTimeout(t *testing.T) {
-	e := &slowly{Echo: infer.NewEcho(infer.EchoOptions{})}
+	e := &slowly{Echo: engine.NewEcho(engine.EchoOptions{})}
 	sys := startWith(t, persisttest.NewStore(1), func(o *actors.Options) { o.Policy.LeaseMargin = time.Hour }, actors.Engine{Engine: e, Concurrency: 1})
 	submit(t, sys, &task.Spec{ID: "t", Prompt: "p", Timeout: task.Duration(time.Minute)})
 	require.Equal(t, task.Completed, await(t, sys, "t").State)

@@ -3,12 +3,12 @@ package actors
 import (
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/dispatch/fair"
-	"github.com/open-autoglm/autoglm/actors/dispatch/hedge"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/fair"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/hedge"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 
@@ -47,10 +47,10 @@ func (s *System) tuned(w dispatch.Window, f fair.Policy, r dispatch.Rules, h hed
 }
 
 // SetPolicy replaces Policy.
-func (s *System) SetPolicy(p tasks.Policy) { s.tasks.SetPolicy(s.hooked(p)) }
+func (s *System) SetPolicy(p taskactor.Policy) { s.tasks.SetPolicy(s.hooked(p)) }
 
 // hooked is a policy that tells this system of tasks that end.
-func (s *System) hooked(p tasks.Policy) tasks.Policy {
+func (s *System) hooked(p taskactor.Policy) taskactor.Policy {
 	p.Abort, p.Tracer, p.Log = s.remote.Abort, s.opt.Tracer, s.opt.Log
 	p.Ended = func(id string, r task.Record) {
 		s.opt.Meter.Tenants.Finished(tenant.Of(id), r.State.String())
@@ -65,7 +65,7 @@ func (s *System) ResizeEngine(name string, concurrency, spare int) {
 	defer s.mu.Unlock()
 	for _, r := range s.engines {
 		if st := r.status.Get(); st.Name == name {
-			s.sys.Root.Send(r.pid, infer.Resize{Concurrency: concurrency, Spare: spare})
+			s.sys.Root.Send(r.pid, engine.Resize{Concurrency: concurrency, Spare: spare})
 		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/dispatch/fair"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/fair"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
@@ -32,14 +32,14 @@ func newTurnstile() *turnstile {
 func (e *turnstile) Name() string                             { return "turnstile" }
 func (e *turnstile) Models(context.Context) ([]string, error) { return []string{"m"}, nil }
 
-func (e *turnstile) Do(ctx context.Context, q *infer.Request) (*infer.Response, error) {
+func (e *turnstile) Do(ctx context.Context, q *engine.Request) (*engine.Response, error) {
 	e.mu.Lock()
 	e.came = append(e.came, q.Key[:strings.LastIndexByte(q.Key, '/')])
 	e.mu.Unlock()
 	e.arrived <- struct{}{}
 	select {
 	case <-e.pass:
-		return &infer.Response{Text: "a", FinishReason: "stop", PromptTokens: 10, OutputTokens: 10}, nil
+		return &engine.Response{Text: "a", FinishReason: "stop", PromptTokens: 10, OutputTokens: 10}, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch"
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/queue"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/queue"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -40,16 +40,16 @@ func (b *shardOnly) mono() time.Duration { return b.real() + time.Duration(b.ske
 func newShardOnly(t *testing.T, store persistence.Store, tick time.Duration) *shardOnly {
 	log := slog.New(slog.DiscardHandler)
 	b := &shardOnly{sys: actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return log })),
-		kind: tasks.NewKind(tasks.DefaultPolicy(rand.Float64), nil, nil), real: cluster.Monotonic()}
+		kind: taskactor.NewKind(taskactor.DefaultPolicy(rand.Float64), nil, nil), real: cluster.Monotonic()}
 	var err error
 	b.s, err = cluster.NewShards(cluster.Options{Store: store, System: b.sys, Kinds: []cluster.Kind{b.kind.Register()}, Now: b.now, Mono: b.mono, Log: log, Tick: tick,
 		Observers: func(o *cluster.Owner) map[string][]cluster.Observer {
-			b.q = queue.New(o, func(q *queue.Queue, name tasks.QueueName, at time.Time) {
+			b.q = queue.New(o, func(q *queue.Queue, name taskactor.QueueName, at time.Time) {
 				if pid := b.out.Load(); pid != nil {
 					b.sys.Root.Send(pid, &dispatch.Ready{Queue: q, Name: name, At: at})
 				}
 			})
-			return map[string][]cluster.Observer{tasks.IndexReady: {b.q.Observe}}
+			return map[string][]cluster.Observer{taskactor.IndexReady: {b.q.Observe}}
 		}})
 	require.NoError(t, err)
 	<-b.s.Ready()
@@ -81,7 +81,7 @@ func TestAWindowOfRefusalsHidesNothing(t *testing.T) {
 	b.skew.Add(int64(2 * time.Minute))
 	tuning := &dispatch.Tuning{Window: dispatch.DefaultWindow()}
 	props, err := dispatch.New(dispatch.Options{Tuned: func() *dispatch.Tuning { return tuning }, Estimate: func(*task.Work) (int, int) { return 1, 1 }, Resync: func() {}, Arrived: func(*task.Work) {},
-		Claim: func(engine string) *tasks.Claim { return &tasks.Claim{Node: "n", Engine: engine} }, Now: b.now, Log: slog.New(slog.DiscardHandler)})
+		Claim: func(engine string) *taskactor.Claim { return &taskactor.Claim{Node: "n", Engine: engine} }, Now: b.now, Log: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	b.out.Store(b.sys.Root.Spawn(props))
 	var got atomic.Int64
@@ -109,8 +109,8 @@ func TestALeaseThatEndsOnAFullDiskIsLookedAtAgain(t *testing.T) {
 		return nil
 	}
 	b := newShardOnly(t, store, 5*time.Millisecond)
-	for _, m := range []any{&task.Submit{Spec: &task.Spec{ID: "t", Prompt: "p"}, Model: "m"}, &tasks.Claim{Node: "n", Engine: "gone"}} {
-		_, err := b.s.Router().Ask(t.Context(), tasks.Key("t"), m)
+	for _, m := range []any{&task.Submit{Spec: &task.Spec{ID: "t", Prompt: "p"}, Model: "m"}, &taskactor.Claim{Node: "n", Engine: "gone"}} {
+		_, err := b.s.Router().Ask(t.Context(), taskactor.Key("t"), m)
 		require.NoError(t, err)
 	}
 	full.Store(true)

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch/remote"
-	"github.com/open-autoglm/autoglm/actors/queue"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/remote"
+	"github.com/open-autoglm/autoglm/actors/pipeline/queue"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 )
 
 const (
@@ -101,7 +101,7 @@ func (s *System) takeBack() {
 		alive[p.Boot] = true
 	}
 	for _, q := range s.openQueues() {
-		err := q.UnderWay(func(r tasks.UnderWay) {
+		err := q.UnderWay(func(r taskactor.UnderWay) {
 			if r.Boot != "" && !alive[r.Boot] {
 				q.Wake(r.ID)
 			}
@@ -117,14 +117,14 @@ func (s *System) takeBack() {
 func (s *System) rollCall(rolls map[*queue.Queue]*remote.Roll, age time.Duration) {
 	s.held.Prune()
 	of := map[string]*queue.Queue{} // by id of a suspect
-	var suspects []tasks.UnderWay
+	var suspects []taskactor.UnderWay
 	open := s.openQueues()
 	for _, q := range open {
 		if rolls[q] == nil {
 			rolls[q] = &remote.Roll{}
 		}
-		var rows []tasks.UnderWay
-		if err := q.UnderWay(func(r tasks.UnderWay) { rows = append(rows, r) }); err != nil {
+		var rows []taskactor.UnderWay
+		if err := q.UnderWay(func(r taskactor.UnderWay) { rows = append(rows, r) }); err != nil {
 			s.opt.Log.Warn("nodes cannot be asked for their attempts", "shard", q.Shard(), "err", err)
 			continue
 		}
@@ -134,7 +134,7 @@ func (s *System) rollCall(rolls map[*queue.Queue]*remote.Roll, age time.Duration
 		}
 	}
 	maps.DeleteFunc(rolls, func(q *queue.Queue, _ *remote.Roll) bool { return !slices.Contains(open, q) })
-	s.remote.Missing(suspects, func(row tasks.UnderWay, node string) {
+	s.remote.Missing(suspects, func(row taskactor.UnderWay, node string) {
 		s.opt.Log.Info("node does not have the attempt: its task waits again", "task_id", row.ID, "attempt", row.Attempt, "node", node)
 		of[row.ID].Return(row, "node "+node+" does not have it")
 	})

@@ -3,8 +3,8 @@ package node
 import (
 	"context"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
-	"github.com/open-autoglm/autoglm/actors/audit"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/access"
 	"github.com/open-autoglm/autoglm/node/api"

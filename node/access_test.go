@@ -19,9 +19,9 @@ import (
 	webhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
-	"github.com/open-autoglm/autoglm/actors/bank"
-	"github.com/open-autoglm/autoglm/actors/sinks"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // locked is a node that asks for keys.
@@ -376,7 +376,7 @@ func TestASinkHasItsTenantsResults(t *testing.T) {
 	require.Equal(t, "acme", all[0].(map[string]any)["tenant"])
 	require.Contains(t, l.ask(l.root, "POST", "/v1/sinks?tenant=acne", def, 404)["detail"], "no such tenant")
 	require.Len(t, l.ask(l.root, "GET", "/v1/sinks?tenant=acme", nil, 200)["sinks"], 1)
-	changed, stop := l.n.sys.Router.Watch(sinks.Key("/acme/out"))
+	changed, stop := l.n.sys.Router.Watch(sinkactor.Key("/acme/out"))
 	defer stop()
 	for l.ask(l.root, "GET", "/v1/sinks/out?tenant=acme", nil, 200)["delivered"] != float64(3) {
 		select {

@@ -6,10 +6,10 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/retention"
-	"github.com/open-autoglm/autoglm/actors/source"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -105,20 +105,20 @@ func rulesOf(c *Config) dispatch.Rules {
 	return dispatch.Rules{Prefix: c.Batch.Prefix, Length: c.Batch.Lengths}
 }
 
-func retryLimits(c *Config) tasks.Limits {
-	return tasks.Limits{Percent: c.Task.RetryShare, Floor: c.Task.RetryFloor, Window: c.Task.RetryWindow}
+func retryLimits(c *Config) taskactor.Limits {
+	return taskactor.Limits{Percent: c.Task.RetryShare, Floor: c.Task.RetryFloor, Window: c.Task.RetryWindow}
 }
 
 func taskSettings(c *Config) taskservice.Settings {
 	return taskservice.Settings{DefaultModel: c.DefaultModel(), TimeoutMax: c.Task.TimeoutMax, WasmMemory: c.Tools.MemoryMaxMiB()}
 }
 
-func fetchLimits(c *Config) source.Limits {
+func fetchLimits(c *Config) fetch.Limits {
 	redirects := c.Source.RedirectsMax
 	if redirects == 0 {
 		redirects = -1 // none; 0 is the package's default
 	}
-	return source.Limits{SizeMax: int64(c.Source.SizeMax), Timeout: c.Source.Timeout, RedirectsMax: redirects}
+	return fetch.Limits{SizeMax: int64(c.Source.SizeMax), Timeout: c.Source.Timeout, RedirectsMax: redirects}
 }
 
 // limitMemory sets the soft limit of this process; without one, a bulk submit of a million tasks leaves the heap at twice what it needs.

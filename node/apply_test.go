@@ -21,9 +21,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/cluster/ports"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -115,7 +115,7 @@ func otherValue(text string) string {
 	if d, err := time.ParseDuration(text); err == nil {
 		return max(2*d, time.Minute).String()
 	}
-	if n, err := input.Size(text); err == nil {
+	if n, err := parse.Size(text); err == nil {
 		return fmt.Sprint(n + 1<<20)
 	}
 	return text
@@ -263,7 +263,7 @@ func TestANodeBeginsWithChangedSettings(t *testing.T) {
 	require.NoError(t, n.Start(t.Context()))
 	t.Cleanup(func() { halt(t, n) })
 	require.Equal(t, "changed", engineOf(t, ask(t, n, "a", "")))
-	require.Equal(t, 2, peek(t, n.sys, "tasks.current").(tasks.Policy).Attempts)
+	require.Equal(t, 2, peek(t, n.sys, "tasks.current").(taskactor.Policy).Attempts)
 	require.NoError(t, n.applySettings(t.Context(), nil))
 	require.Equal(t, "echo", engineOf(t, ask(t, n, "b", "")))
 }

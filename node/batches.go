@@ -4,8 +4,8 @@ import (
 	"context"
 	"os"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
-	"github.com/open-autoglm/autoglm/actors/callback"
+	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
 	"github.com/open-autoglm/autoglm/node/member"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -22,7 +22,7 @@ func (n *Node) openBulk() error {
 	if err != nil {
 		return fault.New(fault.Unavailable, "node.start", dir, "%w", err).WithRemedy("check the permissions of the data directory")
 	}
-	n.batches = batches.New(batches.Options{
+	n.batches = batch.New(batch.Options{
 		Router: n.sys.Router, Files: n.files, Tasks: n.sys.Tasks, Dir: dir, Window: n.settings().Bulk.Window, DriversMax: n.settings().Bulk.DriversMax,
 		Hooks: n.settings().Webhook.URLs, Next: n.callAgain,
 		Submit: n.svc.SubmitLines, Served: n.svc.CheckEndpoint, Rules: n.svc.Rules,
@@ -30,7 +30,7 @@ func (n *Node) openBulk() error {
 		Ended:   func(status string) { n.meter.BulkEnded.WithLabelValues(status).Inc() },
 		Admit:   n.poster.Admit,
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
-		Tables: func(t *batches.Table) error {
+		Tables: func(t *batch.Table) error {
 			if !t.Empty() {
 				return member.VersionGate(n.svc.members(), member.KnowsParams, "a table with parameters such as max_tokens")
 			}

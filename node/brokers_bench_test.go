@@ -13,7 +13,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
 	"github.com/open-autoglm/autoglm/actors/broker/client"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feeds"
+	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
@@ -92,7 +92,7 @@ func (b brokerBench) read() {
 		require.NoError(b, err)
 		b.count(n, taskservice.Query{})
 	})
-	_, err := n.feeds.Say(b.Context(), "s", feeds.Delete{})
+	_, err := n.feeds.Say(b.Context(), "s", feedactor.Delete{})
 	require.NoError(b, err)
 	halt(b, n)
 	b.config.DataDir = b.TempDir()

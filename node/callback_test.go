@@ -13,7 +13,7 @@ import (
 	webhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -159,7 +159,7 @@ func TestCallbackURLThatIsRefused(t *testing.T) {
 			require.Equal(t, http.StatusForbidden, res.StatusCode, "%s %s: %s", path, host, refused.Detail)
 			require.Contains(t, refused.Remedy, "callback.allowed_nets")
 		}
-		_, err := n.batches.Create(t.Context(), "b", &batches.Header{CallbackURL: url})
+		_, err := n.batches.Create(t.Context(), "b", &batch.Header{CallbackURL: url})
 		require.Equal(t, fault.Refused, fault.KindOf(err), "%v", err)
 	}
 }

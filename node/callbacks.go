@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/backoff"
-	"github.com/open-autoglm/autoglm/actors/callback"
-	"github.com/open-autoglm/autoglm/actors/egress"
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
+	"github.com/open-autoglm/autoglm/actors/outbound/egress"
+	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -29,7 +29,7 @@ func (n *Node) newPoster() (*callback.Poster, error) {
 		if err := config.CheckPrivate("callback.secret_file", c.SecretFile); err != nil {
 			return nil, err
 		}
-		secret = strings.TrimSpace(string(input.Text(b)))
+		secret = strings.TrimSpace(string(parse.Text(b)))
 	case secret == "" && n.member != nil:
 		secret = n.member.Identity().Callback // the same on all nodes
 	case secret == "":
@@ -49,7 +49,7 @@ func (n *Node) newPoster() (*callback.Poster, error) {
 }
 
 // dispatcher joins tasks, the poster and the schedule.
-func (n *Node) dispatcher(asker callback.Asker) tasks.Callbacks {
+func (n *Node) dispatcher(asker callback.Asker) taskactor.Callbacks {
 	n.calls = callback.NewSender(asker, n.settings().Callback.InFlight, 0, n.poster.OfTasks(n.now), n.callAgain, n.meter, n.now, n.log)
 	n.calls.Traces(n.tracer)
 	return n.calls

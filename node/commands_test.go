@@ -136,7 +136,7 @@ func TestACommandThatCrashes(t *testing.T) {
 // engine as by the one beside it.
 func TestATaskThatEatsMemory(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "hungry")
-	out, err := exec.Command("go", "build", "-o", path, "../actors/process/testdata/hungry").CombinedOutput()
+	out, err := exec.Command("go", "build", "-o", path, "../actors/engine/process/testdata/hungry").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	c := testConfig(t)
 	c.Engines = []EngineConfig{

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 )
 
 // embeddedConfig serves the shipped model by real workers, which make built.
@@ -67,8 +67,8 @@ func TestRealInference(t *testing.T) {
 		call(t, n, "GET", "/v1/tasks/"+d.ID+"?wait=60s", nil, &got)
 		require.Equal(t, "completed", got.State, d.ID)
 		if i%10 == 0 {
-			alone, err := n.Engines()[0].Do(t.Context(), &infer.Request{Model: "tinyglm", MaxTokens: 32, Temperature: new(float64),
-				Messages: []infer.Message{{Role: "user", Content: d.Prompt}}})
+			alone, err := n.Engines()[0].Do(t.Context(), &engine.Request{Model: "tinyglm", MaxTokens: 32, Temperature: new(float64),
+				Messages: []engine.Message{{Role: "user", Content: d.Prompt}}})
 			require.NoError(t, err)
 			require.Equal(t, alone.Text, got.Answer, d.Prompt)
 		}

@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/actorclient"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // A kind of one's own lives in a node, is messaged from outside, and is there again after its node was lost. On a cluster the

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/open-autoglm/autoglm/actors/explain"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/quota"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/task/explain"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/node/api"
@@ -98,16 +98,16 @@ func (s *service) ahead(ctx context.Context, id string, r *task.Record) explain.
 	defer cancel()
 	whose := tenant.Of(id)
 	w := explain.Waiting{Known: true, Own: whose != tenant.Default}
-	ranges := tasks.Before(r, id, s.now())
+	ranges := taskactor.Before(r, id, s.now())
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for shard := range s.store.Shards() {
 		wg.Go(func() {
 			n, more := 0, false
 			for _, k := range ranges {
-				p, err := s.sys.Router.Scan(ctx, shard, tasks.IndexReady, k[0], k[1], aheadMax-n)
+				p, err := s.sys.Router.Scan(ctx, shard, taskactor.IndexReady, k[0], k[1], aheadMax-n)
 				for _, row := range p.Rows {
-					if k, ok := tasks.ParseReadyKey(row.Key); ok && k.ID != id && (!w.Own || tenant.Of(k.ID) == whose) {
+					if k, ok := taskactor.ParseReadyKey(row.Key); ok && k.ID != id && (!w.Own || tenant.Of(k.ID) == whose) {
 						n++
 					}
 				}

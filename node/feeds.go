@@ -4,12 +4,12 @@ import (
 	"context"
 	"math/rand/v2"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/broker/client"
-	"github.com/open-autoglm/autoglm/actors/credentials"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feeds"
+	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
+	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -21,7 +21,7 @@ import (
 // openFeeds makes the sources of message brokers.
 func (n *Node) openFeeds() {
 	p := broker.Policy{Policy: credentials.Policy{Use: credentials.Brokers, Allow: n.cfg.Broker.Allow, SecretsDir: n.cfg.Broker.SecretsDir}}
-	n.feeds = feeds.New(feeds.Options{
+	n.feeds = feedactor.New(feedactor.Options{
 		Router: n.sys.Router, Submit: n.submitOrders, Jitter: rand.Float64, Now: n.now, Log: n.log,
 		Check: func(ctx context.Context, d *feed.SourceDefinition) error {
 			if err := member.VersionGate(n.svc.members(), member.KnowsSources, "a source"); err != nil {

@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
-	"github.com/open-autoglm/autoglm/actors/feeds"
+	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
 // sourceIs waits until a source is as ok wants.
 func sourceIs(t *testing.T, n *Node, name string, ok func(*wire.Source) bool) wire.Source {
 	t.Helper()
-	changed, stop := n.sys.Router.Watch(feeds.Key(name))
+	changed, stop := n.sys.Router.Watch(feedactor.Key(name))
 	defer stop()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

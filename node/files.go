@@ -3,8 +3,8 @@ package node
 import (
 	"context"
 
-	"github.com/open-autoglm/autoglm/actors/blob"
 	"github.com/open-autoglm/autoglm/actors/file"
+	"github.com/open-autoglm/autoglm/actors/file/blob"
 )
 
 // openFiles makes the library of the cluster's files.

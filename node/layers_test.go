@@ -11,7 +11,7 @@ import (
 // TestLayers: imports go only to the right: cmd → node → actors → cluster → persistence, and in actors: dispatch → queue → tasks → task, driver.
 func TestLayers(t *testing.T) {
 	rank := map[string]int{"persistence": 0, "cluster": 1, "actors": 2, "node": 3, "cmd": 4}
-	inside := map[string]int{"actors/driver": 1, "actors/task": 1, "actors/tasks": 2, "actors/queue": 3, "actors/dispatch": 4} // 0: anywhere
+	inside := map[string]int{"actors/entity/driver": 1, "actors/task": 1, "actors/pipeline/taskactor": 2, "actors/pipeline/queue": 3, "actors/pipeline/dispatch": 4} // 0: anywhere
 	part := func(path string) int {
 		p := strings.SplitN(path, "/", 3)
 		return inside[strings.Join(p[:min(2, len(p))], "/")]

@@ -6,22 +6,22 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/open-autoglm/autoglm/actors/meter"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/metrics"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/node/api"
 )
 
 const loadsMax = 1000 // tenants in a status
 
 // tenantLoads returns what tenants have in the cluster.
-func (s *service) tenantLoads(ctx context.Context, t *tasks.Tally) []api.TenantLoad {
+func (s *service) tenantLoads(ctx context.Context, t *taskactor.Tally) []api.TenantLoad {
 	ended := map[string]int{}
 	for _, told := range s.ask(ctx, s.sys.Router.Alive()) {
 		for name, n := range told.Ended {
 			ended[name] += n
 		}
 	}
-	delete(ended, meter.Other) // nobody knows whose they are
+	delete(ended, metrics.Other) // nobody knows whose they are
 	return busiest(loads(t), ended)
 }
 

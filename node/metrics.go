@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/node/member"
 )
 
@@ -98,7 +98,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(c.refusing, flag(sp.Refusing))
 	for _, e := range c.s.engines() {
 		gauge(c.up, flag(e.Healthy), e.Name)
-		gauge(c.circuit, map[string]float64{infer.HalfOpen.String(): 1, infer.Open.String(): 2}[e.Circuit], e.Name)
+		gauge(c.circuit, map[string]float64{engine.HalfOpen.String(): 1, engine.Open.String(): 2}[e.Circuit], e.Name)
 		gauge(c.refuses, flag(e.Refuses), e.Name)
 	}
 }

@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/open-autoglm/autoglm/actors/settings"
+	"github.com/open-autoglm/autoglm/actors/admin/settings"
 )
 
 // settingsCollector tells what this node made of the settings that change at run time.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 
@@ -21,7 +21,7 @@ const (
 	newKeysFor = 2 * time.Second
 )
 
-// tenantCollector tells which tenants have tasks that wait and run in the shards owned here, at the moment of a scrape, and what meter.Tenants counted.
+// tenantCollector tells which tenants have tasks that wait and run in the shards owned here, at the moment of a scrape, and what metrics.Tenants counted.
 type tenantCollector struct {
 	n     *Node
 	tasks *prometheus.Desc
@@ -60,7 +60,7 @@ func (c *tenantCollector) Collect(ch chan<- prometheus.Metric) {
 type load struct{ waiting, running int64 }
 
 // loads returns those of all tenants that ever had tasks.
-func loads(t *tasks.Tally) map[string]load {
+func loads(t *taskactor.Tally) map[string]load {
 	of := func(name string) load {
 		n := t.Of(name)
 		return load{n[task.Pending], n[task.Running]}
@@ -73,7 +73,7 @@ func loads(t *tasks.Tally) map[string]load {
 }
 
 // openTasks adds up what tenants have, by the labels of their series. Those with the most tasks are asked for their label first.
-func openTasks(t *tasks.Tally, label func(name string, busy bool) string) map[string]load {
+func openTasks(t *taskactor.Tally, label func(name string, busy bool) string) map[string]load {
 	all, by := loads(t), map[string]load{}
 	names := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
 		return cmp.Or(cmp.Compare(all[b].waiting+all[b].running, all[a].waiting+all[a].running), cmp.Compare(a, b))

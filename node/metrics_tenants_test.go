@@ -45,7 +45,7 @@ func TestMetricsOfTenants(t *testing.T) {
 	l.ask(acme, "POST", "/v1/tasks", map[string]any{"task_id": "w", "prompt": "p", "not_before": "2100-01-01T00:00:00Z"}, 200) // a repeat is no new task
 	has(`tasks_accepted_total{tenant="acme"} 3`, `tasks_finished_total{outcome="completed",tenant="acme"} 1`, `tasks_finished_total{outcome="failed",tenant="acme"} 1`,
 		`start_delay_seconds_count{tenant="acme"} 2`, `tasks{state="pending",tenant="acme"} 1`, `tasks{state="running",tenant="acme"} 0`, `requests_rejected_total{tenant="acme"} 0`)
-	require.NotContains(t, metrics(t, l.n), `autoglm_tenant_tokens_total{direction="output",tenant="acme"} 0`)
+	require.NotContains(t, metricsText(t, l.n), `autoglm_tenant_tokens_total{direction="output",tenant="acme"} 0`)
 	l.ask(acme, "POST", "/v1/tasks/w/cancel", nil, 200)
 	has(`tasks_finished_total{outcome="cancelled",tenant="acme"} 1`, `tasks{state="pending",tenant="acme"} 0`)
 

@@ -26,8 +26,8 @@ func TestMetricOfARefusingEngine(t *testing.T) {
 	c := testConfig(t)
 	c.Engines = []EngineConfig{{URL: engine.URL + "/v1", Name: "paid"}}
 	n := boot(t, c)
-	require.Contains(t, metrics(t, n), `autoglm_engine_refusing{engine="paid"} 0`)
+	require.Contains(t, metricsText(t, n), `autoglm_engine_refusing{engine="paid"} 0`)
 	require.NoError(t, n.svc.Submit(t.Context(), []*task.Spec{{ID: "t", Prompt: "p"}})[0].Err)
-	refuses := func() bool { return strings.Contains(metrics(t, n), `autoglm_engine_refusing{engine="paid"} 1`) }
+	refuses := func() bool { return strings.Contains(metricsText(t, n), `autoglm_engine_refusing{engine="paid"} 1`) }
 	require.Eventually(t, refuses, 20*time.Second, 20*time.Millisecond)
 }

@@ -6,12 +6,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feeds"
+	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/actors/sinks"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -68,14 +68,14 @@ func (c *workCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for _, o := range c.n.sys.Shards.Owners() {
-		_ = sinks.In(o.Scan, func(id string) bool {
+		_ = sinkactor.In(o.Scan, func(id string) bool {
 			s, err := c.n.sinks.Whole(ctx, id)
 			if err == nil {
 				c.sink(ctx, ch, id, &s)
 			}
 			return ctx.Err() == nil
 		})
-		_ = feeds.In(o.Scan, func(id string) bool {
+		_ = feedactor.In(o.Scan, func(id string) bool {
 			if s, err := c.n.feeds.Whole(ctx, id); err == nil {
 				c.source(ch, id, &s)
 			}
@@ -130,13 +130,13 @@ func (c *workCollector) sink(ctx context.Context, ch chan<- prometheus.Metric, i
 // unfinished counts the batches that have not ended, by status.
 func (n *Node) unfinished(ctx context.Context) (map[string]int, error) {
 	by := map[string]int{}
-	for _, p := range []batches.Phase{batches.Validating, batches.InProgress, batches.Finalizing, batches.Expiring, batches.Cancelling} {
+	for _, p := range []batch.Phase{batch.Validating, batch.InProgress, batch.Finalizing, batch.Expiring, batch.Cancelling} {
 		by[p.Status()] = 0
 	}
 	var bad error
 	for _, o := range n.sys.Shards.Owners() {
 		looked := 0
-		err := batches.Unfinished(o.Scan, func(id string) bool {
+		err := batch.Unfinished(o.Scan, func(id string) bool {
 			s, err := n.batches.Get(ctx, id)
 			switch {
 			case err != nil && fault.KindOf(err) != fault.NotFound:
@@ -161,7 +161,7 @@ func (s *service) behind(ctx context.Context, whose, text string) (rows int, err
 	if err != nil {
 		return 0, err
 	}
-	index := tenant.Index(tasks.IndexEnded, whose)
+	index := tenant.Index(taskactor.IndexEnded, whose)
 	for shard := range s.store.Shards() {
 		var from []byte
 		if last, ok := cur[shard]; ok {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/actors/sinks"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
@@ -23,7 +23,7 @@ func TestMetricsOfBatchesAndSinks(t *testing.T) {
 	n := boot(t, c, WithClock(clock.now))
 	has := func(lines ...string) {
 		t.Helper()
-		text := "\n" + metrics(t, n)
+		text := "\n" + metricsText(t, n)
 		for _, line := range lines {
 			require.Contains(t, text, "\n"+line)
 		}
@@ -31,20 +31,20 @@ func TestMetricsOfBatchesAndSinks(t *testing.T) {
 	has(`autoglm_bulk_batches{status="in_progress"} 0`, `autoglm_tasks_deleted 0`, `autoglm_sink_failures_total 0`)
 	_, err := n.sinks.Create(t.Context(), sink.Definition{Name: "s", URL: "file://" + out + "/s", Every: task.Duration(50 * time.Millisecond)})
 	require.NoError(t, err)
-	batchOf(t, n, batches.NewID(), store(t, n, requests(7)), 0)
+	batchOf(t, n, batch.NewID(), store(t, n, requests(7)), 0)
 	sinkHas(t, n, "s", 7)
 	const labels = `{sink="s",tenant="default"} `
 	has(`autoglm_bulk_lines_total{outcome="completed"} 7`, `autoglm_bulk_lines_total{outcome="failed"} 0`, `autoglm_bulk_ended_total{status="completed"} 1`,
 		`autoglm_sink_rows_total`+labels+"7\n", `autoglm_sink_running`+labels+"1\n", `autoglm_sink_behind_rows`+labels+"0\n", `autoglm_sink_lag_seconds`+labels+"0\n", `autoglm_sink_failing`+labels+"0\n")
 
-	h := &batches.Header{InputFile: store(t, n, `{"custom_id":"c","method":"POST","url":"/v1/tasks","body":{"prompt":"p","not_before":"`+time.Now().Add(time.Hour*20).Format(time.RFC3339)+`"}}`+"\n").ID,
+	h := &batch.Header{InputFile: store(t, n, `{"custom_id":"c","method":"POST","url":"/v1/tasks","body":{"prompt":"p","not_before":"`+time.Now().Add(time.Hour*20).Format(time.RFC3339)+`"}}`+"\n").ID,
 		Endpoint: "/v1/tasks", Window: "24h"}
 	require.NoError(t, h.Validate())
-	running := batches.NewID()
+	running := batch.NewID()
 	moved, end := n.batches.Watch(running)
 	defer end()
 	s, err := n.batches.Create(t.Context(), running, h)
-	for require.NoError(t, err); s.Phase != batches.InProgress; s, err = n.batches.Get(t.Context(), running) {
+	for require.NoError(t, err); s.Phase != batch.InProgress; s, err = n.batches.Get(t.Context(), running) {
 		require.NoError(t, err)
 		require.False(t, s.Phase.Final(), "%+v", s.Errors)
 		select {
@@ -55,7 +55,7 @@ func TestMetricsOfBatchesAndSinks(t *testing.T) {
 	}
 	has(`autoglm_bulk_batches{status="in_progress"} 1`)
 
-	_, err = n.sinks.Say(t.Context(), "s", sinks.Pause{})
+	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Pause{})
 	require.NoError(t, err)
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "late", Prompt: "p"})
 	clock.forward(time.Hour)
@@ -72,7 +72,7 @@ func TestMetricsOfBatchesAndSinks(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(filepath.Join(out, "f")))
 	require.NoError(t, os.WriteFile(filepath.Join(out, "f"), nil, 0o600))
-	changed, stop := n.sys.Router.Watch(sinks.Key("/acme/f"))
+	changed, stop := n.sys.Router.Watch(sinkactor.Key("/acme/f"))
 	defer stop()
 	mustEnd(t, n, tenant.With(t.Context(), "acme"), &task.Spec{ID: "t", Prompt: "p"})
 	for {
@@ -88,5 +88,5 @@ func TestMetricsOfBatchesAndSinks(t *testing.T) {
 		}
 	}
 	has(`autoglm_sink_failing{sink="f",tenant="acme"} 1`)
-	require.NotContains(t, metrics(t, n), `autoglm_sink_failures_total 0`)
+	require.NotContains(t, metricsText(t, n), `autoglm_sink_failures_total 0`)
 }

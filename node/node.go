@@ -22,23 +22,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/apikey"
-	"github.com/open-autoglm/autoglm/actors/audit"
-	"github.com/open-autoglm/autoglm/actors/batches"
-	"github.com/open-autoglm/autoglm/actors/callback"
-	"github.com/open-autoglm/autoglm/actors/feeds"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/admin/settings"
+	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
+	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/gate"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/meter"
-	"github.com/open-autoglm/autoglm/actors/process"
-	"github.com/open-autoglm/autoglm/actors/quotas"
-	"github.com/open-autoglm/autoglm/actors/retention"
-	"github.com/open-autoglm/autoglm/actors/schedules"
-	"github.com/open-autoglm/autoglm/actors/settings"
-	"github.com/open-autoglm/autoglm/actors/sinks"
-	"github.com/open-autoglm/autoglm/actors/source"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/metrics"
+	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
+	"github.com/open-autoglm/autoglm/actors/schedule/scheduleactor"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cluster/seal"
@@ -71,7 +71,7 @@ type Node struct {
 	now func() time.Time // the wall clock; waits and time limits have the process's own
 
 	reg       *prometheus.Registry
-	meter     *meter.Meter
+	meter     *metrics.Meter
 	member    *member.Membership // nil when the node is alone
 	discovery *discovery         // nil when the node is alone
 	keys      *seal.Keys         // nil: nothing is sealed
@@ -80,17 +80,17 @@ type Node struct {
 	id        string     // its name; from Start on
 	tools     int        // engines of tools
 	wasm      *tool.Wasm // nil: there are no modules
-	budget    *tasks.Budget
+	budget    *taskactor.Budget
 	api       *api.Server // nil until all else works; under applying
-	fetcher   *source.Fetcher
+	fetcher   *fetch.Fetcher
 	poster    *callback.Poster
 	calls     *callback.Sender
 	janitor   *file.Janitor
 	files     *file.Library
-	batches   *batches.Batches
-	sinks     *sinks.Sinks
-	feeds     *feeds.Feeds // sources
-	schedules *schedules.Schedules
+	batches   *batch.Batches
+	sinks     *sinkactor.Sinks
+	feeds     *feedactor.Feeds // sources
+	schedules *scheduleactor.Schedules
 	sweeper   *retention.Sweeper
 	revisions *settings.Settings // of the settings that change at run time
 	sys       *actors.System
@@ -200,10 +200,10 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	saved := n.savedSettings(ctx)
 	n.reg = prometheus.NewRegistry()
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	n.meter = meter.New(n.reg)
+	n.meter = metrics.New(n.reg)
 	n.meter.Tenants.SetMax(n.settings().Metrics.TenantsMax)
 	limitMemory(n.settings().MemoryLimit)
-	n.budget = tasks.NewBudget(retryLimits(n.settings()), n.meter.Held.Inc)
+	n.budget = taskactor.NewBudget(retryLimits(n.settings()), n.meter.Held.Inc)
 
 	if n.keys, err = n.cfg.Encryption.Keys(); err != nil {
 		return err
@@ -287,7 +287,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		Fair:      policy,
 		Hedge:     hedging,
 		Callbacks: n.dispatcher, IdleAfter: n.settings().Task.AsleepAfter, Fatal: n.fatal, Keys: n.keys, Meter: n.meter, Now: n.now, Log: n.log, Tracer: n.tracer,
-		Runner: &infer.Runner{Fetch: n.fetcher.Fetch, DataMax: n.fetcher.SizeMax, Meter: n.meter, Now: n.now},
+		Runner: &engine.Runner{Fetch: n.fetcher.Fetch, DataMax: n.fetcher.SizeMax, Meter: n.meter, Now: n.now},
 	}
 	if n.member != nil {
 		n.member.Connect(&opt)
@@ -409,7 +409,7 @@ func (n *Node) open() error {
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
 		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files}, Batches: tenantBatches{n.batches}}),
 		api.WithNodes(n.nodes),
-		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table), api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules), api.WithQuotas(tenantQuotas{quotas.New(n.sys.Router), n.svc.Tally, n.sys.Quota.Spent, n.sys.Quota}), api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
+		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table), api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules), api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc.Tally, n.sys.Quota.Spent, n.sys.Quota}), api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
 	if err != nil {
 		return err
 	}
@@ -433,9 +433,9 @@ func (n *Node) scheme() string {
 	return "http://"
 }
 
-func (n *Node) policy(c *Config) tasks.Policy {
+func (n *Node) policy(c *Config) taskactor.Policy {
 	t := c.Task
-	return tasks.Policy{Timeout: cmp.Or(t.Timeout, min(time.Minute, t.TimeoutMax)), Renewable: t.Timeout == 0, TimeoutMax: t.TimeoutMax,
+	return taskactor.Policy{Timeout: cmp.Or(t.Timeout, min(time.Minute, t.TimeoutMax)), Renewable: t.Timeout == 0, TimeoutMax: t.TimeoutMax,
 		LeaseMargin: t.LeaseMargin, Attempts: t.Attempts, BackoffMin: t.BackoffMin,
 		BackoffMax: t.BackoffMax, SlowFactor: t.SlowFactor, MovesMax: t.MovesMax, Jitter: rand.Float64,
 		Fair: n.allFair, Bytes: n.allCount, Places: n.allKeepPlaces, Budget: n.budget}
@@ -496,7 +496,7 @@ func (n *Node) HTTPAddr() string {
 }
 
 // Engines returns the engines, to drive one without the node's machinery.
-func (n *Node) Engines() (all []infer.Engine) {
+func (n *Node) Engines() (all []engine.Engine) {
 	for _, e := range n.table.Engines() {
 		all = append(all, e.Engine)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -73,21 +73,21 @@ func TestLinesOfABatchLeaveRows(t *testing.T) {
 		require.True(t, r.State.Final())
 		records[uint64(i)] = r
 	}
-	for _, index := range []string{tasks.IndexLine, tasks.IndexLineEnd} {
+	for _, index := range []string{taskactor.IndexLine, taskactor.IndexLineEnd} {
 		seen := 0
 		for _, o := range n.sys.Shards.Owners() {
-			require.NoError(t, o.Scan(index, tasks.LinePrefix("batch_x"), nil, func(key, value []byte) bool {
-				_, number, ok := tasks.ParseLineKey(key)
-				if index == tasks.IndexLineEnd {
-					_, _, number, ok = tasks.ParseLineEndKey(key)
+			require.NoError(t, o.Scan(index, taskactor.LinePrefix("batch_x"), nil, func(key, value []byte) bool {
+				_, number, ok := taskactor.ParseLineKey(key)
+				if index == taskactor.IndexLineEnd {
+					_, _, number, ok = taskactor.ParseLineEndKey(key)
 				}
 				require.True(t, ok)
-				row, ok := tasks.ParseLineRow(value)
+				row, ok := taskactor.ParseLineRow(value)
 				require.True(t, ok)
 				r := records[number]
 				require.Equal(t, r.State != task.Completed, row.Failed)
 				require.Equal(t, number%5 == 4, row.Failed)
-				require.Equal(t, len(tasks.AppendLine(r, nil, fmt.Sprintf("batch_x-%d", number))), row.Size)
+				require.Equal(t, len(taskactor.AppendLine(r, nil, fmt.Sprintf("batch_x-%d", number))), row.Size)
 				seen++
 				return true
 			}))

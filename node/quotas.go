@@ -3,19 +3,19 @@ package node
 import (
 	"context"
 
-	"github.com/open-autoglm/autoglm/actors/quotas"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
 // tenantQuotas is the quotas for clients, with what is used.
 type tenantQuotas struct {
-	*quotas.Quotas
-	tally func(context.Context) (tasks.Tally, error)
-	spent func(context.Context) (map[string]quotas.Spent, error)
-	here  *quotas.Desk
+	*quotaactor.Quotas
+	tally func(context.Context) (taskactor.Tally, error)
+	spent func(context.Context) (map[string]quotaactor.Spent, error)
+	here  *quotaactor.Desk
 }
 
 // Limited tells whether new tasks of a tenant may be refused for its quota.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/quota"
-	"github.com/open-autoglm/autoglm/actors/quotas"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 )
 
@@ -24,7 +24,7 @@ func TestRepeatsMakeRoom(t *testing.T) {
 	for _, r := range n.svc.Submit(t.Context(), specs(0, 5)) {
 		require.NoError(t, r.Err)
 	}
-	require.NoError(t, quotas.New(n.sys.Router).Set(t.Context(), quota.Terms{Tenant: "default", Hard: quota.Limits{Queued: 5}}))
+	require.NoError(t, quotaactor.New(n.sys.Router).Set(t.Context(), quota.Terms{Tenant: "default", Hard: quota.Limits{Queued: 5}}))
 	require.Eventually(t, func() bool { _, ok := n.sys.Quota.Terms("default"); return ok }, 10*time.Second, time.Millisecond)
 	require.Eventually(t, func() bool { // once the first five have ended, and the node has heard that they count no more
 		for i, r := range n.svc.Submit(t.Context(), specs(0, 10)) {

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
-	"github.com/open-autoglm/autoglm/actors/retention"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/retention"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"

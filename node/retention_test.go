@@ -14,13 +14,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/audit"
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/file"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/actors/sinks"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -89,8 +89,8 @@ func counters(t *testing.T, n *Node) map[string]int64 {
 }
 
 // taskIndexes are all that a task may have a row in, of the default tenant and of acme.
-var taskIndexes = []string{tasks.IndexReady, tasks.IndexRunning, tasks.IndexAll, tasks.IndexEnded, tasks.IndexTrouble, tasks.IndexLine, tasks.IndexLineEnd, cluster.TimerIndex,
-	tenant.Index(tasks.IndexAll, "acme"), tenant.Index(tasks.IndexEnded, "acme"), tenant.Index(tasks.IndexTrouble, "acme")}
+var taskIndexes = []string{taskactor.IndexReady, taskactor.IndexRunning, taskactor.IndexAll, taskactor.IndexEnded, taskactor.IndexTrouble, taskactor.IndexLine, taskactor.IndexLineEnd, cluster.TimerIndex,
+	tenant.Index(taskactor.IndexAll, "acme"), tenant.Index(taskactor.IndexEnded, "acme"), tenant.Index(taskactor.IndexTrouble, "acme")}
 
 // TestRetentionOfTasks: what is old enough goes with all that it left, whoever's it is; what is not stays; and an id may be used again.
 func TestRetentionOfTasks(t *testing.T) {
@@ -116,22 +116,22 @@ func TestRetentionOfTasks(t *testing.T) {
 	sweep(t, n)
 	require.Equal(t, map[string]int64{"tasks/pending": 1, "tasks/completed": 1, "tasks/deleted": 61, "bytes/default": 3}, withoutQueues(counters(t, n)), "submitted = pending + running + ended + deleted")
 	for i := range 30 {
-		require.False(t, there(t, n, tasks.Key(fmt.Sprint("t", i))))
-		require.False(t, there(t, n, tasks.Key(tenant.Join("acme", fmt.Sprint("t", i)))))
+		require.False(t, there(t, n, taskactor.Key(fmt.Sprint("t", i))))
+		require.False(t, there(t, n, taskactor.Key(tenant.Join("acme", fmt.Sprint("t", i)))))
 	}
-	require.False(t, there(t, n, tasks.Key("long")))
+	require.False(t, there(t, n, taskactor.Key("long")))
 	require.Equal(t, 4, rowsOf(t, n, taskIndexes...), "one of what waits in each of all and ready, one of what is young in each of all and ended")
-	require.Contains(t, metrics(t, n), `autoglm_deleted_total{what="task"} 61`)
+	require.Contains(t, metricsText(t, n), `autoglm_deleted_total{what="task"} 61`)
 	require.Equal(t, http.StatusNotFound, call(t, n, "GET", "/v1/tasks/t1", nil, nil).StatusCode)
 	require.Equal(t, http.StatusNotFound, call(t, n, "GET", "/v1/tasks/t1/events", nil, nil).StatusCode)
 
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "t1", Prompt: "another body"})
 	require.Equal(t, http.StatusOK, call(t, n, "GET", "/v1/tasks/t1", nil, nil).StatusCode)
 	sweep(t, n)
-	require.True(t, there(t, n, tasks.Key("t1")), "its age is its own")
+	require.True(t, there(t, n, taskactor.Key("t1")), "its age is its own")
 }
 
-func metrics(t *testing.T, n *Node) string {
+func metricsText(t *testing.T, n *Node) string {
 	t.Helper()
 	res, err := http.Get("http://" + n.HTTPAddr() + "/metrics")
 	require.NoError(t, err)
@@ -155,7 +155,7 @@ func TestNothingIsDeletedUnasked(t *testing.T) {
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "old", Prompt: "p"})
 	clock.forward(10 * 365 * 24 * time.Hour)
 	sweep(t, n)
-	require.True(t, there(t, n, tasks.Key("old")))
+	require.True(t, there(t, n, taskactor.Key("old")))
 }
 
 // TestRetentionWaitsForCallbacks: a task whose callback is still being tried stays until that has ended.
@@ -168,7 +168,7 @@ func TestRetentionWaitsForCallbacks(t *testing.T) {
 	}))
 	defer receiver.Close()
 	n, clock := kept(t, nil)
-	changed, stop := n.sys.Router.Watch(tasks.Key("cb"))
+	changed, stop := n.sys.Router.Watch(taskactor.Key("cb"))
 	defer stop()
 	await := func(done func(*task.Record) bool) {
 		t.Helper()
@@ -190,14 +190,14 @@ func TestRetentionWaitsForCallbacks(t *testing.T) {
 	n.calls.Stop() // no try succeeds meanwhile
 	clock.forward(2 * time.Hour)
 	sweep(t, n)
-	require.True(t, there(t, n, tasks.Key("cb")))
+	require.True(t, there(t, n, taskactor.Key("cb")))
 	require.Equal(t, http.StatusConflict, call(t, n, "DELETE", "/v1/tasks/cb", nil, nil).StatusCode)
 	r, err := n.svc.Get(t.Context(), "cb")
 	require.NoError(t, err)
-	_, err = n.sys.Router.Ask(t.Context(), tasks.Key("cb"), &task.Called{Try: r.CallbackTries + 1})
+	_, err = n.sys.Router.Ask(t.Context(), taskactor.Key("cb"), &task.Called{Try: r.CallbackTries + 1})
 	require.NoError(t, err)
 	sweep(t, n)
-	require.False(t, there(t, n, tasks.Key("cb")))
+	require.False(t, there(t, n, taskactor.Key("cb")))
 }
 
 // TestRetentionWaitsForSinks: what a sink has not written stays, also while the sink is paused, and of other tenants nothing is held up. What it does
@@ -209,25 +209,25 @@ func TestRetentionWaitsForSinks(t *testing.T) {
 	_, err := n.sinks.Create(t.Context(), sink.Definition{Name: "s", URL: "file://" + out + "/s", Every: task.Duration(50 * time.Millisecond), State: "completed"})
 	require.NoError(t, err)
 	sinkHas(t, n, "s", 1)
-	_, err = n.sinks.Say(t.Context(), "s", sinks.Pause{})
+	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Pause{})
 	require.NoError(t, err)
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "waits", Prompt: "p"})
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "unwanted", Prompt: "#echo fail=always kind=invalid\np"})
 	mustEnd(t, n, tenant.With(t.Context(), "acme"), &task.Spec{ID: "other", Prompt: "p"})
 	clock.forward(2 * time.Hour)
 	sweep(t, n)
-	require.False(t, there(t, n, tasks.Key("written")))
-	require.False(t, there(t, n, tasks.Key("/acme/other")))
-	require.True(t, there(t, n, tasks.Key("waits")))
-	require.True(t, there(t, n, tasks.Key("unwanted")), "it is behind")
+	require.False(t, there(t, n, taskactor.Key("written")))
+	require.False(t, there(t, n, taskactor.Key("/acme/other")))
+	require.True(t, there(t, n, taskactor.Key("waits")))
+	require.True(t, there(t, n, taskactor.Key("unwanted")), "it is behind")
 	require.Equal(t, http.StatusConflict, call(t, n, "DELETE", "/v1/tasks/waits", nil, nil).StatusCode)
 
-	_, err = n.sinks.Say(t.Context(), "s", sinks.Resume{})
+	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Resume{})
 	require.NoError(t, err)
 	sinkHas(t, n, "s", 2)
-	changed, stop := n.sys.Router.Watch(sinks.Key("s"))
+	changed, stop := n.sys.Router.Watch(sinkactor.Key("s"))
 	defer stop()
-	for there(t, n, tasks.Key("unwanted")) { // the sink passes it by, and says so when it has for skipAfter
+	for there(t, n, taskactor.Key("unwanted")) { // the sink passes it by, and says so when it has for skipAfter
 		sweep(t, n)
 		clock.forward(2 * time.Minute)
 		select {
@@ -236,7 +236,7 @@ func TestRetentionWaitsForSinks(t *testing.T) {
 		}
 		require.NoError(t, t.Context().Err())
 	}
-	require.False(t, there(t, n, tasks.Key("waits")))
+	require.False(t, there(t, n, taskactor.Key("waits")))
 }
 
 func store(t *testing.T, n *Node, text string) file.Info {
@@ -246,9 +246,9 @@ func store(t *testing.T, n *Node, text string) file.Info {
 	return in
 }
 
-func batchOf(t *testing.T, n *Node, id string, in file.Info, expires time.Duration) batches.State {
+func batchOf(t *testing.T, n *Node, id string, in file.Info, expires time.Duration) batch.State {
 	t.Helper()
-	h := &batches.Header{InputFile: in.ID, Endpoint: "/v1/chat/completions", Window: "24h", OutputExpires: expires}
+	h := &batch.Header{InputFile: in.ID, Endpoint: "/v1/chat/completions", Window: "24h", OutputExpires: expires}
 	require.NoError(t, h.Validate())
 	changed, stop := n.batches.Watch(id)
 	defer stop()
@@ -261,7 +261,7 @@ func batchOf(t *testing.T, n *Node, id string, in file.Info, expires time.Durati
 			require.Fail(t, "the batch does not end")
 		}
 	}
-	require.Equal(t, batches.Completed, s.Phase, "%+v", s.Errors)
+	require.Equal(t, batch.Completed, s.Phase, "%+v", s.Errors)
 	return s
 }
 
@@ -278,12 +278,12 @@ func requests(count int) string {
 func TestRetentionOfBatches(t *testing.T) {
 	n, clock := kept(t, func(c *Config) { c.Retention.Batches = 3 * time.Hour; c.Retention.Files = 0 })
 	in := store(t, n, requests(40))
-	id, promised := batches.IDOf("again"), batches.IDOf("promised")
+	id, promised := batch.IDOf("again"), batch.IDOf("promised")
 	batchOf(t, n, id, in, 0)
 	batchOf(t, n, promised, in, 10*time.Hour)
 	read := func(id string) string {
 		t.Helper()
-		r, _, err := n.files.Open(t.Context(), batches.FileID(id, batches.PartOutput), 0)
+		r, _, err := n.files.Open(t.Context(), batch.FileID(id, batch.PartOutput), 0)
 		require.NoError(t, err)
 		defer r.Close()
 		b, err := io.ReadAll(r)
@@ -292,7 +292,7 @@ func TestRetentionOfBatches(t *testing.T) {
 	}
 	before := read(id)
 	require.Equal(t, 40, strings.Count(before, "\n"))
-	line := batches.LineID(id, 0)
+	line := batch.LineID(id, 0)
 	require.Equal(t, http.StatusConflict, call(t, n, "DELETE", "/v1/tasks/"+line, nil, nil).StatusCode, "the output is made of it")
 
 	clock.forward(2 * time.Hour) // older than retention.tasks
@@ -301,10 +301,10 @@ func TestRetentionOfBatches(t *testing.T) {
 	clock.forward(2 * time.Hour)
 	sweep(t, n)
 	for i := range uint64(40) {
-		require.False(t, there(t, n, tasks.Key(batches.LineID(id, i))))
+		require.False(t, there(t, n, taskactor.Key(batch.LineID(id, i))))
 	}
-	require.False(t, there(t, n, batches.Key(id)))
-	require.False(t, there(t, n, file.Key(batches.FileID(id, batches.PartOutput))))
+	require.False(t, there(t, n, batch.Key(id)))
+	require.False(t, there(t, n, file.Key(batch.FileID(id, batch.PartOutput))))
 	require.Equal(t, 40, strings.Count(read(promised), "\n"), "its client was promised that it stays for ten hours")
 	require.Equal(t, map[string]int64{"tasks/completed": 40, "tasks/deleted": 40}, withoutBytes(counters(t, n)))
 
@@ -313,7 +313,7 @@ func TestRetentionOfBatches(t *testing.T) {
 	clock.forward(12 * time.Hour)
 	sweep(t, n)
 	require.Equal(t, map[string]int64{"tasks/deleted": 120}, withoutBytes(counters(t, n)))
-	require.Zero(t, rowsOf(t, n, append(taskIndexes, batches.IndexAll, batches.IndexInput)...))
+	require.Zero(t, rowsOf(t, n, append(taskIndexes, batch.IndexAll, batch.IndexInput)...))
 }
 
 // TestRetentionOfBatchesWaitsForSinks: a batch stays while a sink lacks one of its lines.
@@ -322,19 +322,19 @@ func TestRetentionOfBatchesWaitsForSinks(t *testing.T) {
 	n, clock := kept(t, func(c *Config) { c.Sink.AllowedDirs = []string{out}; c.Retention.Files = 0 })
 	_, err := n.sinks.Create(t.Context(), sink.Definition{Name: "s", URL: "file://" + out + "/s", Every: task.Duration(50 * time.Millisecond)})
 	require.NoError(t, err)
-	_, err = n.sinks.Say(t.Context(), "s", sinks.Pause{})
+	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Pause{})
 	require.NoError(t, err)
-	id := batches.NewID()
+	id := batch.NewID()
 	batchOf(t, n, id, store(t, n, requests(20)), 0)
 	clock.forward(2 * time.Hour)
 	sweep(t, n)
-	require.True(t, there(t, n, batches.Key(id)))
+	require.True(t, there(t, n, batch.Key(id)))
 	require.EqualValues(t, 20, counters(t, n)["tasks/completed"])
-	_, err = n.sinks.Say(t.Context(), "s", sinks.Resume{})
+	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Resume{})
 	require.NoError(t, err)
 	sinkHas(t, n, "s", 20)
 	sweep(t, n)
-	require.False(t, there(t, n, batches.Key(id)))
+	require.False(t, there(t, n, batch.Key(id)))
 	require.Equal(t, map[string]int64{"tasks/deleted": 20}, withoutBytes(counters(t, n)))
 }
 

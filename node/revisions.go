@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/settings"
+	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/node/member"

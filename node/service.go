@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
@@ -74,7 +74,7 @@ func (s *service) Status(ctx context.Context) api.Status {
 				st.All, st.Tenants = byName(tally.ByState), s.tenantLoads(ctx, &tally)
 			}
 		} else {
-			maps.DeleteFunc(tally.Waiting, func(q tasks.QueueName, _ int64) bool { return task.SplitQueue(q.Model).Tenant != whose })
+			maps.DeleteFunc(tally.Waiting, func(q taskactor.QueueName, _ int64) bool { return task.SplitQueue(q.Model).Tenant != whose })
 		}
 		warnings := s.QueueWarnings(ctx, &tally)
 		for q, n := range tally.Queues() {
@@ -141,7 +141,7 @@ func (s *service) copies() (want, has int) {
 }
 
 // tally adds up the counters of the shards owned here, for metrics: those of all nodes add up to all.
-func (s *service) tally() (t tasks.Tally, owned int, err error) {
+func (s *service) tally() (t taskactor.Tally, owned int, err error) {
 	for _, o := range s.sys.Shards.Owners() {
 		owned++
 		c, e := o.Counters()

@@ -6,8 +6,8 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/actors/sinks"
-	"github.com/open-autoglm/autoglm/actors/sinks/dest"
+	"github.com/open-autoglm/autoglm/actors/sink/dest"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/node/member"
 )
 
@@ -17,7 +17,7 @@ func (n *Node) openSinks() {
 	for _, d := range n.cfg.Sink.AllowedDirs {
 		p.AllowedDirs = append(p.AllowedDirs, filepath.Clean(d))
 	}
-	n.sinks = sinks.New(sinks.Options{
+	n.sinks = sinkactor.New(sinkactor.Options{
 		Router: n.sys.Router, Results: n.svc.ForSink, Try: p.Try, Open: p.Open, Produce: p.Produce, Jitter: rand.Float64, Failed: n.meter.SinkFailed.Inc,
 		Now: n.now, Log: n.log,
 		Check: func(d *sink.Definition) error {

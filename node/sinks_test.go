@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/actors/sinks"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -44,7 +44,7 @@ func lines[T any](t *testing.T, r io.Reader) (all []T) {
 // sinkHas waits until a sink has delivered so many results.
 func sinkHas(t *testing.T, n *Node, name string, count uint64) sink.State {
 	t.Helper()
-	changed, stop := n.sys.Router.Watch(sinks.Key(name))
+	changed, stop := n.sys.Router.Watch(sinkactor.Key(name))
 	defer stop()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/metrics"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -44,7 +44,7 @@ func (s *service) History(ctx context.Context, tenant string, p api.Period) (h a
 	var wg sync.WaitGroup
 	for _, peer := range s.sys.Router.Alive() {
 		wg.Go(func() {
-			var points []meter.Point
+			var points []metrics.Point
 			var err error
 			if peer.Name == s.id {
 				points = s.sys.History().Since(tenant, p.First, p.Steps)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
@@ -56,22 +56,22 @@ func (t tenantFiles) CancelUpload(ctx context.Context, id string) (file.UploadIn
 }
 
 // tenantBatches is the batches for clients, in the same way.
-type tenantBatches struct{ all *batches.Batches }
+type tenantBatches struct{ all *batch.Batches }
 
 // Create makes a batch.
-func (t tenantBatches) Create(ctx context.Context, id string, h *batches.Header) (batches.State, error) {
+func (t tenantBatches) Create(ctx context.Context, id string, h *batch.Header) (batch.State, error) {
 	own := *h
 	own.InputFile = tenant.Own(ctx, h.InputFile)
 	return t.all.Create(ctx, tenant.Own(ctx, id), &own)
 }
 
 // Get returns a batch.
-func (t tenantBatches) Get(ctx context.Context, id string) (batches.State, error) {
+func (t tenantBatches) Get(ctx context.Context, id string) (batch.State, error) {
 	return t.all.Get(ctx, tenant.Own(ctx, id))
 }
 
 // List returns the tenant's batches.
-func (t tenantBatches) List(ctx context.Context, after string, limit int) ([]batches.Item, bool, error) {
+func (t tenantBatches) List(ctx context.Context, after string, limit int) ([]batch.Item, bool, error) {
 	if after != "" {
 		after = tenant.Own(ctx, after)
 	}
@@ -79,12 +79,12 @@ func (t tenantBatches) List(ctx context.Context, after string, limit int) ([]bat
 }
 
 // Say tells a batch something.
-func (t tenantBatches) Say(ctx context.Context, id string, msg any) (batches.State, error) {
+func (t tenantBatches) Say(ctx context.Context, id string, msg any) (batch.State, error) {
 	return t.all.Say(ctx, tenant.Own(ctx, id), msg)
 }
 
 // Retry makes a batch of another's failed lines.
-func (t tenantBatches) Retry(ctx context.Context, id, of string, again batches.Again) (batches.State, error) {
+func (t tenantBatches) Retry(ctx context.Context, id, of string, again batch.Again) (batch.State, error) {
 	return t.all.Retry(ctx, tenant.Own(ctx, id), tenant.Own(ctx, of), again)
 }
 
@@ -94,11 +94,11 @@ func (t tenantBatches) Used(ctx context.Context, id string) (string, error) {
 }
 
 // Preview reads the start of a table.
-func (t tenantBatches) Preview(ctx context.Context, file string, rows int, sheet, encoding string) (*batches.Preview, error) {
+func (t tenantBatches) Preview(ctx context.Context, file string, rows int, sheet, encoding string) (*batch.Preview, error) {
 	return t.all.Preview(ctx, tenant.Own(ctx, file), rows, sheet, encoding)
 }
 
 // Content opens what a batch gives.
-func (t tenantBatches) Content(ctx context.Context, id, format string) (*batches.Content, error) {
+func (t tenantBatches) Content(ctx context.Context, id, format string) (*batch.Content, error) {
 	return t.all.Content(ctx, tenant.Own(ctx, id), format)
 }

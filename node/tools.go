@@ -5,7 +5,7 @@ import (
 	"runtime"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/egress"
+	"github.com/open-autoglm/autoglm/actors/outbound/egress"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/node/config"

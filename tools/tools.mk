@@ -1,6 +1,6 @@
 # Programs for tests that are not part of the product, in a Go module of their own. The top Makefile includes this file.
 
-# An engine with Ollama's OpenAI API, for actors/infer. llm-d-inference-sim v0.3.0 would be the better one, but the module
+# An engine with Ollama's OpenAI API, for actors/engine. llm-d-inference-sim v0.3.0 would be the better one, but the module
 # proxy does not serve it; with a binary of it at hand, `make simulator-test SIMULATOR=PATH`.
 bin/outside-engine: tools/outside-engine/main.go tools/go.mod tools/go.sum
 	@echo "outside-engine: building, about a minute the first time"
@@ -17,7 +17,7 @@ bin/collector: tools/collector/main.go tools/collector/go.mod tools/collector/go
 .PHONY: simulator-test
 simulator-test: ## test the HTTP engine against llm-d-inference-sim; needs SIMULATOR=PATH and unshare
 	@test -x "$(SIMULATOR)" || { echo "simulator-test: name a binary of llm-d-inference-sim v0.3.0: SIMULATOR=PATH"; exit 1; }
-	@mkdir -p bin && go test -tags simulator -c -o bin/infer-simulator.test ./actors/infer
+	@mkdir -p bin && go test -tags simulator -c -o bin/infer-simulator.test ./actors/engine
 	@AUTOGLM_SIMULATOR="$(abspath $(SIMULATOR))" unshare -n sh -c 'ip link set lo up && bin/infer-simulator.test -test.run Simulator -test.v'
 
 # Linters, in the version that .golangci.yml is for. Their build takes two minutes of processor time, the first run three.

@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/open-autoglm/autoglm/actors/credentials"
+	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

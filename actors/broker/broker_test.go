@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/credentials"
+	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

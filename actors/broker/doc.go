@@ -5,5 +5,5 @@
 // A topic is a topic of Kafka or RocketMQ, a queue of RabbitMQ, a stream of Redis, or a subject of NATS. The rules of each broker are in the file
 // with the name of its scheme. The package imports no library of a broker.
 //
-// Left to others: the brokers' protocols (client), what becomes of messages (actors/feeds), which results are written (actors/sinks).
+// Left to others: the brokers' protocols (client), what becomes of messages (actors/feed/feedactor), which results are written (actors/sink/sinkactor).
 package broker

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/credentials"
+	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

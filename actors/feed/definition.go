@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
-	"github.com/open-autoglm/autoglm/actors/credentials"
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -54,10 +54,10 @@ type SourceDefinition struct {
 
 // ReadDefinition reads a definition that a person wrote, and its task as task.ReadSpec does.
 func ReadDefinition(b []byte) (d SourceDefinition, err error) {
-	if err := input.Entries(b, reflect.TypeFor[SourceDefinition](), task.EntriesMax); err != nil {
+	if err := parse.Entries(b, reflect.TypeFor[SourceDefinition](), task.EntriesMax); err != nil {
 		return d, err
 	}
-	if err := input.Read(b, &d, input.Form{Name: "a source", Like: `{"name":"orders","url":"redis://host/orders","task":{"prompt":"Classify: {text}"}}`}); err != nil {
+	if err := parse.Read(b, &d, parse.Form{Name: "a source", Like: `{"name":"orders","url":"redis://host/orders","task":{"prompt":"Classify: {text}"}}`}); err != nil {
 		return d, err
 	}
 	if d.Task != nil {
@@ -139,7 +139,7 @@ func (d *SourceDefinition) checkTask() error {
 	bad := func(field, format string, args ...any) *fault.Error {
 		return fault.New(fault.Invalid, opCreate, field, format, args...)
 	}
-	p, err := input.ReadPlaceholders(s.Prompt, opCreate, "task.prompt")
+	p, err := parse.ReadPlaceholders(s.Prompt, opCreate, "task.prompt")
 	switch {
 	case err != nil:
 		return err

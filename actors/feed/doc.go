@@ -1,5 +1,5 @@
 // Package feed says what a source of tasks from a message broker is: its definition, the facts of its life, and how a message becomes a task.
-// Users call it a source. Package source is another thing: it reads data_url. Its actor is package feeds.
+// Users call it a source. Package fetch is another thing: it reads data_url. Its actor is package feedactor.
 //
 // Its life, as the lifecycle table has it (a test compares them):
 //

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -29,7 +29,7 @@ const opRead = "source.message"
 // Reader turns messages into tasks.
 type Reader struct {
 	def    *SourceDefinition
-	prompt input.Placeholders
+	prompt parse.Placeholders
 	mark   string
 }
 
@@ -38,7 +38,7 @@ func NewReader(d *SourceDefinition) (*Reader, error) {
 	r := &Reader{def: d, mark: d.mark()}
 	var err error
 	if d.Task != nil {
-		r.prompt, err = input.ReadPlaceholders(d.Task.Prompt, opCreate, "task.prompt")
+		r.prompt, err = parse.ReadPlaceholders(d.Task.Prompt, opCreate, "task.prompt")
 	}
 	return r, err
 }
@@ -94,7 +94,7 @@ type fields struct {
 }
 
 func fieldsOf(body []byte) (fields, error) {
-	f := fields{body: table.TrimMark(body)}
+	f := fields{body: textio.TrimMark(body)}
 	if text := bytes.TrimSpace(f.body); !bytes.HasPrefix(text, []byte("{")) || !json.Valid(text) {
 		return f, nil
 	}
@@ -113,11 +113,11 @@ func (f fields) get(name string) (string, error) {
 		return "", fault.New(fault.Invalid, opRead, "", "the message is not a JSON object and has no field %q", name).WithRemedy("write {text} in the prompt for the whole message")
 	}
 	if v, ok := find(f.object, name); ok {
-		return table.Plain(v), nil
+		return textio.Plain(v), nil
 	}
 	names := slices.Sorted(maps.Keys(f.object))
 	err := fault.New(fault.Invalid, opRead, "", "the message has no field %q", name)
-	if near := input.Nearest(name, names); near != "" {
+	if near := parse.Nearest(name, names); near != "" {
 		return "", err.WithRemedy("did you mean {%s}?", near)
 	}
 	return "", err.WithRemedy("%s", "its fields are: "+shortened(names))
@@ -179,7 +179,7 @@ func (r *Reader) headers(m *broker.Message, o *Order) (err error) {
 		s.Priority = &p
 	}
 	if text, ok := m.Header(broker.HeaderDeadline); ok && s.Deadline == nil {
-		at, err := input.Moment(text)
+		at, err := parse.Moment(text)
 		if err != nil {
 			return fault.New(fault.Invalid, opRead, "", "the header %s is %.80q: %w", broker.HeaderDeadline, text, err)
 		}

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
-	"github.com/open-autoglm/autoglm/actors/result"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/result"
 )
 
 // RequestsMax is the number of unanswered requests at which a source stops reading. Its last batch may exceed it.

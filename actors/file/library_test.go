@@ -18,8 +18,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/blob"
 	"github.com/open-autoglm/autoglm/actors/file"
+	"github.com/open-autoglm/autoglm/actors/file/blob"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"

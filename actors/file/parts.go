@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/blob"
+	"github.com/open-autoglm/autoglm/actors/file/blob"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/blob"
+	"github.com/open-autoglm/autoglm/actors/file/blob"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/blob"
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/file/blob"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -126,7 +126,7 @@ func count(id string, before, after Record) []persistence.Count {
 	if before.Kept == after.Kept {
 		return nil
 	}
-	return []persistence.Count{tasks.CountBytes(tenant.Of(id), after.Kept-before.Kept)}
+	return []persistence.Count{taskactor.CountBytes(tenant.Of(id), after.Kept-before.Kept)}
 }
 
 func is(r Record) any {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/open-autoglm/autoglm/actors/blob"
+	"github.com/open-autoglm/autoglm/actors/file/blob"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

@@ -1,2 +1,2 @@
-// Package quota says what a tenant may have. Who keeps tenants within it is package quotas.
+// Package quota says what a tenant may have. Who keeps tenants within it is package quotaactor.
 package quota

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -58,10 +58,10 @@ type Plan struct {
 
 // ReadPlan reads a plan that a person wrote, and its task as task.ReadSpec does.
 func ReadPlan(b []byte) (p Plan, err error) {
-	if err := input.Entries(b, reflect.TypeFor[Plan](), task.EntriesMax); err != nil {
+	if err := parse.Entries(b, reflect.TypeFor[Plan](), task.EntriesMax); err != nil {
 		return p, err
 	}
-	if err := input.Read(b, &p, input.Form{Name: "a schedule", Like: `{"name":"nightly","cron":"@daily","task":{"prompt":"..."}}`}); err != nil {
+	if err := parse.Read(b, &p, parse.Form{Name: "a schedule", Like: `{"name":"nightly","cron":"@daily","task":{"prompt":"..."}}`}); err != nil {
 		return p, err
 	}
 	if p.Task != nil {

@@ -1,5 +1,5 @@
 // Package sink says what a destination for results is: its definition, the facts of its life, and the state they add up to. Its actor is
-// package sinks.
+// package sinkactor.
 //
 // Its life, as the lifecycle table has it (a test compares them):
 //

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/result"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/result"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -39,14 +39,14 @@ var resultFields = map[string]func(*result.Result) string{
 // Encoder turns results into messages for a broker. It is pure. The zero Encoder writes JSON without a key.
 type Encoder struct {
 	def     Definition
-	key     input.Placeholders
+	key     parse.Placeholders
 	names   []string             // of headers, sorted
-	headers []input.Placeholders // for each name
+	headers []parse.Placeholders // for each name
 }
 
 // NewEncoder reads the key and the headers of a definition.
 func NewEncoder(d *Definition) (_ *Encoder, err error) {
-	e := &Encoder{def: *d, names: slices.Sorted(maps.Keys(d.Headers)), headers: make([]input.Placeholders, len(d.Headers))}
+	e := &Encoder{def: *d, names: slices.Sorted(maps.Keys(d.Headers)), headers: make([]parse.Placeholders, len(d.Headers))}
 	if len(e.names) > headersMax {
 		return nil, invalid("headers", "has %d entries, the limit is %d", len(e.names), headersMax)
 	}
@@ -130,11 +130,11 @@ func (d *Definition) checkMessages(a *broker.Address) error {
 	return a.CheckSink("sink.create", broker.Writing{Headers: e.names, Partition: d.Partition != nil, Password: d.PasswordEnv != "" || d.PasswordFile != ""})
 }
 
-func readTemplate(text, field string) (p input.Placeholders, err error) {
+func readTemplate(text, field string) (p parse.Placeholders, err error) {
 	if len(text) > valueMax {
 		return p, invalid(field, "has %d bytes, the limit is %d", len(text), valueMax)
 	}
-	if p, err = input.ReadPlaceholders(text, "sink.create", field); err != nil {
+	if p, err = parse.ReadPlaceholders(text, "sink.create", field); err != nil {
 		return p, err
 	}
 	for _, name := range p.Names {
@@ -145,7 +145,7 @@ func readTemplate(text, field string) (p input.Placeholders, err error) {
 	return p, nil
 }
 
-func fill(p input.Placeholders, r *result.Result) string {
+func fill(p parse.Placeholders, r *result.Result) string {
 	if len(p.Texts) == 0 {
 		return ""
 	}

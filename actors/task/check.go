@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/open-autoglm/autoglm/actors/schema"
+	"github.com/open-autoglm/autoglm/actors/format/jsonschema"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -92,7 +92,7 @@ func (c *rehearsal) answered(q int) {
 	}
 	if format := c.spec.formatAt(place{question: q, part: Part{Level: 1}}); isJSON(format) {
 		f, _ := parseFormat(format) // isJSON did
-		doc, err := schema.Parse(f.Schema.Schema)
+		doc, err := jsonschema.Parse(f.Schema.Schema)
 		v, ok := any(nil), false
 		if err == nil {
 			v, ok = sample(doc, doc, 0)

@@ -1,6 +1,6 @@
 // Package task says what one LLM task is: its spec, the facts of its life, the record
 // they add up to, and what it asks next. It knows no storage, no cluster and no actors,
-// so that clients import it. Its actor and its queue are package tasks.
+// so that clients import it. Its actor and its queue are package taskactor.
 //
 // Its life, as the lifecycle table has it (a test compares them):
 //
@@ -39,5 +39,5 @@
 //	                            │
 //	                            └── Ends ──► step_done or answered
 //
-// Who fetches data and asks engines is package infer.
+// Who fetches data and asks engines is package engine.
 package task

@@ -6,7 +6,7 @@ package task
 type Refusing struct {
 	Err    error
 	Always bool // also where the task says itself how often it is tried
-	Most   int  // so often at one step, where the task itself may be the cause; 0: refusalsMax of package tasks
+	Most   int  // so often at one step, where the task itself may be the cause; 0: refusalsMax of package taskactor
 }
 
 // Error is the fault's text.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/schema"
+	"github.com/open-autoglm/autoglm/actors/format/jsonschema"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -45,7 +45,7 @@ func badFormat(format string, args ...any) error {
 }
 
 // CompileFormat parses raw and compiles its schema, which is nil for the formats without one.
-func CompileFormat(raw json.RawMessage, options ...schema.Option) (Format, *schema.Schema, error) {
+func CompileFormat(raw json.RawMessage, options ...jsonschema.Option) (Format, *jsonschema.Schema, error) {
 	f, err := parseFormat(raw)
 	if err != nil || f.Type != "json_schema" {
 		return f, nil, err
@@ -53,22 +53,22 @@ func CompileFormat(raw json.RawMessage, options ...schema.Option) (Format, *sche
 	if len(f.Schema.Schema) == 0 {
 		return f, nil, badFormat("has no json_schema.schema")
 	}
-	doc, err := schema.Parse(f.Schema.Schema)
+	doc, err := jsonschema.Parse(f.Schema.Schema)
 	if err != nil {
 		return f, nil, badFormat("json_schema.schema: %w", err)
 	}
 	if n := expanded(doc, doc, map[string]int{}, 0); n > schemaExpandMax {
 		return f, nil, badFormat("json_schema.schema has more than %d subschemas including its $refs: use a simpler schema", schemaExpandMax)
 	}
-	s, err := schema.Compile(doc, options...)
+	s, err := jsonschema.Compile(doc, options...)
 	if err != nil {
-		return f, nil, badFormat("json_schema.schema is not a valid JSON schema: %w", schema.Words(err))
+		return f, nil, badFormat("json_schema.schema is not a valid JSON schema: %w", jsonschema.Words(err))
 	}
 	return f, s, nil
 }
 
 // schemaExpandMax bounds the subschemas of a schema with every local $ref written out: engines make grammars of all of them, and fifty
-// lines can stand for 2^50. What checking an answer costs, package schema bounds.
+// lines can stand for 2^50. What checking an answer costs, package jsonschema bounds.
 const schemaExpandMax = 20_000
 
 // expanded counts the nodes of schema with its local $refs written out, up to a little
@@ -144,7 +144,7 @@ func checkFormatForm(raw json.RawMessage, field string) error {
 	if t := bytes.TrimSpace(raw); len(t) > 0 && t[0] != '{' && string(t) != "null" {
 		return fault.New(fault.Invalid, "task.validate", field, "is %.40s: use an object like {\"type\":\"json_object\"}", t)
 	}
-	return input.Explain(raw, Format{}, field)
+	return parse.Explain(raw, Format{}, field)
 }
 
 // validateFormat is CompileFormat for the format in a field.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/schema"
+	"github.com/open-autoglm/autoglm/actors/format/jsonschema"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -68,6 +68,6 @@ func TestSchemaWords(t *testing.T) {
 	}
 	_, s, err := CompileFormat(formatOf(json.RawMessage(`{"type":"object","required":["name"],"properties":{"age":{"type":"integer"}}}`)))
 	require.NoError(t, err)
-	require.EqualError(t, schema.Words(s.Check(`{"age":"old"}`)), "at '': missing property 'name'; at '/age': got string, want integer")
-	require.NoError(t, schema.Words(s.Check(`{"name":"x"}`)))
+	require.EqualError(t, jsonschema.Words(s.Check(`{"age":"old"}`)), "at '': missing property 'name'; at '/age': got string, want integer")
+	require.NoError(t, jsonschema.Words(s.Check(`{"name":"x"}`)))
 }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/backoff"
+	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
 )
 
 // Ref names one attempt of one task: no two claims of a task share the number.

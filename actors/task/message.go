@@ -2,7 +2,7 @@ package task
 
 import "time"
 
-// Messages to a task, beside Claim of package tasks. Each is harmless when it comes twice.
+// Messages to a task, beside Claim of package taskactor. Each is harmless when it comes twice.
 type (
 	// Submit creates the task. The answer is Accepted.
 	Submit struct {

@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 // specForm and stepsForm are what a person gets to see who wrote something else.
 var (
-	specForm  = input.Form{Name: "a task", Like: `{"prompt":"..."}`}
-	stepsForm = input.Form{Name: "a step", Like: `{"prompt":"..."}`}
+	specForm  = parse.Form{Name: "a task", Like: `{"prompt":"..."}`}
+	stepsForm = parse.Form{Name: "a step", Like: `{"prompt":"..."}`}
 )
 
 // Limits of the JSON of one task, which are checked before it is decoded.
@@ -27,11 +27,11 @@ func ReadSpec(b []byte) (*Spec, error) {
 	if len(b) > TextMax {
 		return nil, TooLong()
 	}
-	if err := input.Entries(b, reflect.TypeFor[Spec](), EntriesMax); err != nil {
+	if err := parse.Entries(b, reflect.TypeFor[Spec](), EntriesMax); err != nil {
 		return nil, err
 	}
 	s := new(Spec)
-	if err := input.Read(b, s, specForm); err != nil {
+	if err := parse.Read(b, s, specForm); err != nil {
 		return nil, batchLine(b, err)
 	}
 	return s, s.SpeltFormats("")
@@ -50,7 +50,7 @@ func batchLine(b []byte, err error) error {
 		URL      json.RawMessage `json:"url"`
 		Body     json.RawMessage `json:"body"`
 	}
-	if json.Unmarshal(table.TrimMark(b), &l) != nil || l.URL == nil || l.Body == nil || l.Method == nil && l.CustomID == nil {
+	if json.Unmarshal(textio.TrimMark(b), &l) != nil || l.URL == nil || l.Body == nil || l.Method == nil && l.CustomID == nil {
 		return err
 	}
 	return fault.New(fault.Invalid, "task.read", "", "this is a line of a file for OpenAI's Batch API, not a task").
@@ -59,10 +59,10 @@ func batchLine(b []byte, err error) error {
 
 // ReadSteps reads the steps of a task from a text of their own.
 func ReadSteps(b []byte) (s Steps, err error) {
-	if err := input.Entries(b, reflect.TypeFor[Steps](), EntriesMax); err != nil {
+	if err := parse.Entries(b, reflect.TypeFor[Steps](), EntriesMax); err != nil {
 		return nil, err
 	}
-	if err := input.Read(b, &s, stepsForm); err != nil {
+	if err := parse.Read(b, &s, stepsForm); err != nil {
 		return nil, err
 	}
 	return s, (&Spec{Steps: s}).SpeltFormats("")

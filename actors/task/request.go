@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -90,7 +90,7 @@ func RequestFields(body json.RawMessage) (map[string]json.RawMessage, error) {
 	if len(body) > RequestMax {
 		return nil, fault.New(fault.TooLarge, "task.validate", "request", "has %d bytes, the limit is %d", len(body), RequestMax)
 	}
-	if input.Entries(body, reflect.TypeFor[map[string]json.RawMessage](), EntriesMax) != nil {
+	if parse.Entries(body, reflect.TypeFor[map[string]json.RawMessage](), EntriesMax) != nil {
 		return nil, fault.New(fault.TooLarge, "task.validate", "request", "has more than %d fields", EntriesMax)
 	}
 	var fields map[string]json.RawMessage

@@ -8,9 +8,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/open-autoglm/autoglm/actors/egress"
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/source"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/outbound/egress"
+	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -235,7 +235,7 @@ func checkURL(raw, field string, schemes ...string) error {
 	if len(raw) > URLMax {
 		return fault.New(fault.Invalid, "task.validate", field, "has %d bytes, the limit is %d", len(raw), URLMax)
 	}
-	u, _, err := source.Parse(raw)
+	u, _, err := fetch.Parse(raw)
 	if err != nil {
 		return fault.New(fault.Invalid, "task.validate", field, "%w", err)
 	}
@@ -262,9 +262,9 @@ type Duration time.Duration
 // MarshalText writes Go's notation.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
-// UnmarshalText reads what input.Duration does.
+// UnmarshalText reads what parse.Duration does.
 func (d *Duration) UnmarshalText(b []byte) error {
-	v, err := input.Duration(string(b))
+	v, err := parse.Duration(string(b))
 	if err != nil {
 		return fault.New(fault.Invalid, "task.duration", "", "is %.40q: %v", b, err)
 	}

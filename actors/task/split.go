@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -47,13 +47,13 @@ func (s *Split) Of(text string) ([]string, error) {
 		}
 		return s.join(head, rows)
 	}
-	parts, err := s.join("", table.SplitLines(text))
+	parts, err := s.join("", textio.SplitLines(text))
 	return slices.DeleteFunc(parts, func(p string) bool { return strings.TrimSpace(p) == "" }), err // of blank lines there is nothing to ask
 }
 
 // rowsOf reads the rows of a table as they are written.
 func rowsOf(text string) (head string, rows []string, err error) {
-	t, err := table.NewReader(strings.NewReader(text))
+	t, err := textio.NewReader(strings.NewReader(text))
 	if err != nil {
 		return "", nil, err
 	}

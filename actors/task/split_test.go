@@ -9,7 +9,7 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// TestSplitOrdinaryFiles: tables and texts as spreadsheets and editors save them. What a table is, actors/table tests.
+// TestSplitOrdinaryFiles: tables and texts as spreadsheets and editors save them. What a table is, actors/format/textio tests.
 func TestSplitOrdinaryFiles(t *testing.T) {
 	for _, tc := range []struct {
 		name, by, text string

@@ -16,7 +16,7 @@ import (
 	"text/template"
 	"text/template/parse"
 
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 )
 
 // Limits of a rendering. None is of time, so that a retry renders the same.
@@ -423,7 +423,7 @@ func (f *form) functions() template.FuncMap {
 			if err != nil {
 				return nil, err
 			}
-			lines := table.SplitLines(s)
+			lines := textio.SplitLines(s)
 			for i, l := range lines {
 				lines[i] = strings.TrimSuffix(l, "\n")
 			}

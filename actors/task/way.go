@@ -13,8 +13,8 @@ import (
 // How data was split, as journaled with the answer to each part. A map goes on as it began: otherwise rows would be asked twice or never.
 const (
 	wayMixed  = -1 // in two ways, by nodes of two versions
-	wayFirst  = 0  // as programs without actors/table do it, or alike
-	wayTables = 1  // by actors/table, where that makes other parts
+	wayFirst  = 0  // as programs without actors/format/textio do it, or alike
+	wayTables = 1  // by actors/format/textio, where that makes other parts
 )
 
 var errMixed = fault.New(fault.Conflict, "task.step", "map", "nodes of different versions split the data differently").

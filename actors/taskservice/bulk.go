@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/retention"
+	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -166,7 +166,7 @@ func (s *Service) action(ctx context.Context, a Action, reason string) (func(ite
 			}
 		case ActCancel:
 			each(len(items), bulkAtOnce, func(i int) {
-				_, errs[i] = s.o.System.Router.Ask(ctx, tasks.Key(tenant.Own(ctx, items[i].ID)), &task.Cancel{Reason: reason})
+				_, errs[i] = s.o.System.Router.Ask(ctx, taskactor.Key(tenant.Own(ctx, items[i].ID)), &task.Cancel{Reason: reason})
 			})
 		case ActDelete:
 			each(len(items), bulkAtOnce, func(i int) { errs[i] = s.forget(ctx, items[i].ID, items[i].Record, marks) })

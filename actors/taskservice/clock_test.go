@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/metrics"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
 
@@ -28,10 +28,10 @@ func TestResultsAcrossClocks(t *testing.T) {
 	disks := persisttest.NewCluster(1, "a")
 	store := disks.Store("a")
 	disks.Lead(0, "a")
-	sys, err := actors.Start(actors.Options{Node: "a", Store: store, Engines: []actors.Engine{{Engine: infer.NewEcho(infer.EchoOptions{Name: "echo"}), Concurrency: 4}},
-		Policy: tasks.DefaultPolicy(func() float64 { return 0.5 }),
-		Window: dispatch.DefaultWindow(), Runner: &infer.Runner{Meter: meter.New(prometheus.NewRegistry()), Now: now},
-		Meter: meter.New(prometheus.NewRegistry()), Now: now, Log: slog.New(slog.DiscardHandler)})
+	sys, err := actors.Start(actors.Options{Node: "a", Store: store, Engines: []actors.Engine{{Engine: engine.NewEcho(engine.EchoOptions{Name: "echo"}), Concurrency: 4}},
+		Policy: taskactor.DefaultPolicy(func() float64 { return 0.5 }),
+		Window: dispatch.DefaultWindow(), Runner: &engine.Runner{Meter: metrics.New(prometheus.NewRegistry()), Now: now},
+		Meter: metrics.New(prometheus.NewRegistry()), Now: now, Log: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer sys.Stop()
 	s := New(Options{System: sys, Shards: 1, Self: "a", Now: now, Settings: Settings{TimeoutMax: time.Hour, DefaultModel: task.AnyModel}})

@@ -3,8 +3,8 @@ package taskservice
 import (
 	"context"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 
@@ -39,7 +39,7 @@ func (q *Query) inKeys() bool {
 }
 
 // countIn reads the counters. Pending tasks of a model are those that wait in its queues.
-func countIn(t *tasks.Tally, q *Query, whose string) (n int64) {
+func countIn(t *taskactor.Tally, q *Query, whose string) (n int64) {
 	if q.Model != "" {
 		for name, waiting := range t.Waiting {
 			if lot := task.SplitQueue(name.Model); lot.Model == q.Model && (q.All || lot.Tenant == whose) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -98,7 +98,7 @@ func (s *Service) Tenants(ctx context.Context) ([]string, error) {
 }
 
 // tenantsWith returns the tenants that have tasks in a state, or with task.None any.
-func tenantsWith(t *tasks.Tally, state task.State) (names []string) {
+func tenantsWith(t *taskactor.Tally, state task.State) (names []string) {
 	has := func(n map[task.State]int64) bool {
 		if state != task.None {
 			return n[state] > 0

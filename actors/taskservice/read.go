@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/retention"
+	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -48,7 +48,7 @@ func (s *Service) Final(ctx context.Context, id string) (bool, error) {
 
 // Cancel asks the task.
 func (s *Service) Cancel(ctx context.Context, id, reason string) (*task.Record, error) {
-	v, err := s.o.System.Router.Ask(ctx, tasks.Key(tenant.Own(ctx, id)), &task.Cancel{Reason: reason})
+	v, err := s.o.System.Router.Ask(ctx, taskactor.Key(tenant.Own(ctx, id)), &task.Cancel{Reason: reason})
 	if err != nil {
 		if fault.KindOf(err) == fault.Conflict {
 			if r, gerr := s.Get(ctx, id); gerr == nil {
@@ -79,10 +79,10 @@ func (s *Service) Delete(ctx context.Context, id string) error {
 // forget deletes a task that has a record. It waits for the same as retention does: a sink that has planned to write a result must find it.
 func (s *Service) forget(ctx context.Context, id string, r *task.Record, marks []retention.Mark) error {
 	whole := tenant.Own(ctx, id)
-	if r.State.Final() && retention.Awaited(marks, whole, s.o.System.Router.ShardOf(tasks.Key(whole)), r.EndedAt) {
+	if r.State.Final() && retention.Awaited(marks, whole, s.o.System.Router.ShardOf(taskactor.Key(whole)), r.EndedAt) {
 		return fault.New(fault.Conflict, "task.delete", id, "a sink has not written the result yet").WithRemedy("wait for the sink, which may be paused or failing, or delete the sink first: autoglm sink list")
 	}
-	_, err := s.o.System.Router.Ask(ctx, tasks.Key(whole), &task.Forget{Ended: r.EndedAt})
+	_, err := s.o.System.Router.Ask(ctx, taskactor.Key(whole), &task.Forget{Ended: r.EndedAt})
 	return err
 }
 
@@ -109,7 +109,7 @@ func (s *Service) Events(ctx context.Context, id string, after uint64) ([]task.F
 
 // Watch follows appends to the task.
 func (s *Service) Watch(ctx context.Context, id string) (<-chan struct{}, func(), error) {
-	c, stop := s.o.System.Router.Watch(tasks.Key(tenant.Own(ctx, id)))
+	c, stop := s.o.System.Router.Watch(taskactor.Key(tenant.Own(ctx, id)))
 	return c, stop, nil
 }
 

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -78,7 +78,7 @@ func resultCursor(text, batch string) (cursor, error) {
 		return nil, err
 	}
 	for _, key := range cur {
-		of, _, _, line := tasks.ParseLineEndKey(key)
+		of, _, _, line := taskactor.ParseLineEndKey(key)
 		if line != (batch != "") || line && of != batch {
 			return nil, fault.New(fault.Invalid, "task.results", "cursor", "belongs to a different list of results").WithRemedy("use a cursor from the same batch or, without a batch, from all results; or start again without a cursor")
 		}
@@ -89,14 +89,14 @@ func resultCursor(text, batch string) (cursor, error) {
 // ends opens the index of ends on every shard.
 func (s *Service) ends(ctx context.Context, cur cursor, batch string) ([]*stream, error) {
 	if batch == "" {
-		return s.streams(ctx, cur, spanOf(&Query{State: task.Completed}, tenant.From(ctx)), tasks.EndedBound), nil
+		return s.streams(ctx, cur, spanOf(&Query{State: task.Completed}, tenant.From(ctx)), taskactor.EndedBound), nil
 	}
 	return s.streams(ctx, cur, lineSpan(&Query{}, batch), endBound(batch)), nil
 }
 
 // endBound is a key of a batch's ends that is before all that are not before a time, and behind all others.
 func endBound(batch string) func(time.Time) []byte {
-	return func(t time.Time) []byte { return tasks.LineEndKey(batch, t.Add(-time.Microsecond), math.MaxUint64) }
+	return func(t time.Time) []byte { return taskactor.LineEndKey(batch, t.Add(-time.Microsecond), math.MaxUint64) }
 }
 
 // upTo ends each stream behind its key in a cursor; a shard that the cursor has no key of gave nothing. What lies between two cursors
@@ -129,9 +129,9 @@ func upTo(ss []*stream, text, batch string) ([]*stream, error) {
 
 // end is where every shard's results are complete.
 func (s *Service) end(ctx context.Context, batch string) (cursor, error) {
-	index, bound := tenant.Index(tasks.IndexEnded, tenant.From(ctx)), tasks.EndedBound
+	index, bound := tenant.Index(taskactor.IndexEnded, tenant.From(ctx)), taskactor.EndedBound
 	if batch != "" {
-		index, bound = tasks.IndexLineEnd, endBound(batch)
+		index, bound = taskactor.IndexLineEnd, endBound(batch)
 	}
 	c := cursor{}
 	for n := range s.o.Shards {
@@ -149,5 +149,5 @@ func (s *Service) ForSink(ctx context.Context, id, after, upTo string, f func(id
 	return s.walk(tenant.With(ctx, tenant.Of(id)), resultsQuery{after: after, upTo: upTo}, func(it Item) bool { return f(it.ID, it.Record) })
 }
 
-// ResultKeys returns the last key of tasks.IndexEnded in each shard that a cursor of Results has behind it.
+// ResultKeys returns the last key of taskactor.IndexEnded in each shard that a cursor of Results has behind it.
 func ResultKeys(cursor string) (map[int][]byte, error) { return resultCursor(cursor, "") }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -37,7 +37,7 @@ func (s *Service) Retry(ctx context.Context, ids []string) []Submitted {
 	each(len(made), retryAtOnce, func(n int) {
 		i, m := at[n], made[n]
 		if m.Err == nil {
-			_, m.Err = s.o.System.Router.Ask(ctx, tasks.Key(tenant.Own(ctx, ids[i])), &task.TriedAgain{As: m.ID})
+			_, m.Err = s.o.System.Router.Ask(ctx, taskactor.Key(tenant.Own(ctx, ids[i])), &task.TriedAgain{As: m.ID})
 		}
 		if fault.KindOf(m.Err) == fault.Conflict {
 			m.Err = fault.New(fault.Conflict, "task.retry", ids[i], "%w", m.Err).WithRemedy("the task %s already existed: check it with autoglm get", m.ID)

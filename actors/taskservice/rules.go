@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/actors/tool"
@@ -36,7 +36,7 @@ func (s *Service) validate(ctx context.Context, spec *task.Spec, effort *task.Ef
 // mayBegin refuses what a client should hear of before there is a task. A task that exists is a repeat, whose answer does not depend on when it comes; given
 // tells that the client chose the id.
 func (s *Service) mayBegin(ctx context.Context, spec *task.Spec, given bool, check *checker) error {
-	if batches.IsLine(spec.ID) {
+	if batch.IsLine(spec.ID) {
 		return fault.New(fault.Invalid, "task.validate", "task_id", "has the form that is reserved for lines of batches").WithRemedy("use another id")
 	}
 	var err error

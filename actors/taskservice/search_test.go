@@ -9,15 +9,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 func TestNumbersOfLines(t *testing.T) {
-	prefix := tasks.LinePrefix("b")
+	prefix := taskactor.LinePrefix("b")
 	sp := span{prefix: prefix}
-	key := func(n uint64) []byte { return tasks.LineKey("b", n) }
+	key := func(n uint64) []byte { return taskactor.LineKey("b", n) }
 	after := func(n uint64) []byte { return append(key(n), 0) }
 	for _, c := range []struct {
 		from []byte

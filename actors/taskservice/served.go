@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -197,7 +197,7 @@ func (s *Service) servedHere() (v Served) {
 }
 
 // ServingOf is what an engine of this node says.
-func ServingOf(e infer.EngineState) Serving {
+func ServingOf(e engine.EngineState) Serving {
 	return Serving{e.Models, e.Endpoints, e.Named, e.Aliases}
 }
 
@@ -257,12 +257,12 @@ func (c *checker) warn(lane task.Lot) string {
 }
 
 // QueueWarnings says of which waiting tasks no engine is known to serve the model.
-func (s *Service) QueueWarnings(ctx context.Context, t *tasks.Tally) map[tasks.QueueName]string {
-	check, all := s.checker(ctx), map[tasks.QueueName]string{}
+func (s *Service) QueueWarnings(ctx context.Context, t *taskactor.Tally) map[taskactor.QueueName]string {
+	check, all := s.checker(ctx), map[taskactor.QueueName]string{}
 	for q := range t.Waiting {
 		lane := task.SplitQueue(q.Model)
 		if text := check.warn(lane); text != "" {
-			all[tasks.QueueName{Model: lane.Model, Priority: q.Priority}] = text
+			all[taskactor.QueueName{Model: lane.Model, Priority: q.Priority}] = text
 		}
 	}
 	return all

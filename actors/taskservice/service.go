@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/retention"
+	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 )
 
@@ -119,7 +119,7 @@ type Item struct {
 const tallyWithin = 2 * time.Second
 
 // Tally adds up the counters of all shards, wherever their owners are. With an error it lacks those of some.
-func (s *Service) Tally(ctx context.Context) (t tasks.Tally, err error) {
+func (s *Service) Tally(ctx context.Context) (t taskactor.Tally, err error) {
 	ctx, cancel := context.WithTimeout(ctx, tallyWithin)
 	defer cancel()
 	type part struct {

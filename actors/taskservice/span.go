@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -48,10 +48,10 @@ func (sp *span) start() []byte {
 func (sp *span) ending(q *Query) {
 	sp.from, sp.to = sp.prefix, after(sp.prefix)
 	if !q.Since.IsZero() {
-		sp.from = append(bytes.Clone(sp.prefix), tasks.EndedBound(q.Since)...)
+		sp.from = append(bytes.Clone(sp.prefix), taskactor.EndedBound(q.Since)...)
 	}
 	if !q.Until.IsZero() {
-		sp.to = append(bytes.Clone(sp.prefix), tasks.EndedBound(q.Until)...)
+		sp.to = append(bytes.Clone(sp.prefix), taskactor.EndedBound(q.Until)...)
 	}
 }
 
@@ -73,49 +73,49 @@ func oneIndex(q *Query) bool {
 // spanOf chooses the index that has a state's tasks in the order that a query wants. What waits and runs is in one index for all tenants, whose
 // order only the operator's lists show: a cursor there may tell ids of others. Another tenant's come out of all of its own.
 func spanOf(q *Query, whose string) span {
-	byTime := func(key []byte) (string, bool) { _, id, ok := tasks.ParseTimeKey(key); return id, ok }
+	byTime := func(key []byte) (string, bool) { _, id, ok := taskactor.ParseTimeKey(key); return id, ok }
 	switch s := q.State; {
 	case s == task.Completed:
-		sp := span{index: tenant.Index(tasks.IndexEnded, whose), parse: byTime, back: q.Newest,
+		sp := span{index: tenant.Index(taskactor.IndexEnded, whose), parse: byTime, back: q.Newest,
 			skip: func(_ string, r cluster.IndexRow) bool { return len(r.Value) > 0 && r.Value[0] != byte(task.Completed) }}
 		sp.ending(q)
 		return sp
 	case s.Final():
-		sp := span{index: tenant.Index(tasks.IndexTrouble, whose), prefix: tasks.TroublePrefix(s), back: q.Newest,
+		sp := span{index: tenant.Index(taskactor.IndexTrouble, whose), prefix: taskactor.TroublePrefix(s), back: q.Newest,
 			parse: func(key []byte) (string, bool) { return byTime(key[1:]) }}
 		sp.ending(q)
 		return sp
 	case whose == tenant.Default && s == task.Pending && oneIndex(q):
-		sp := span{index: tasks.IndexReady, parse: func(key []byte) (string, bool) { k, ok := tasks.ParseReadyKey(key); return k.ID, ok }}
+		sp := span{index: taskactor.IndexReady, parse: func(key []byte) (string, bool) { k, ok := taskactor.ParseReadyKey(key); return k.ID, ok }}
 		if q.Model != "" {
 			sp.skip = func(_ string, r cluster.IndexRow) bool {
-				k, _ := tasks.ParseReady(r.Key, r.Value)
+				k, _ := taskactor.ParseReady(r.Key, r.Value)
 				return k.Own && task.SplitQueue(k.Model).Model != q.Model
 			}
 		}
 		return sp
 	case whose == tenant.Default && s == task.Running && oneIndex(q):
-		return span{index: tasks.IndexRunning, parse: func(key []byte) (string, bool) { return string(key), true }}
+		return span{index: taskactor.IndexRunning, parse: func(key []byte) (string, bool) { return string(key), true }}
 	}
-	sp := span{index: tenant.Index(tasks.IndexAll, whose), parse: byTime} // the newest first
+	sp := span{index: tenant.Index(taskactor.IndexAll, whose), parse: byTime} // the newest first
 	if !q.Until.IsZero() {
-		sp.from = tasks.AllKey(q.Until.Add(-time.Microsecond), "")
+		sp.from = taskactor.AllKey(q.Until.Add(-time.Microsecond), "")
 	}
 	if !q.Since.IsZero() {
-		sp.to = tasks.AllKey(q.Since.Add(-time.Microsecond), "")
+		sp.to = taskactor.AllKey(q.Since.Add(-time.Microsecond), "")
 	}
 	return sp
 }
 
 // lineSpan is the ended lines of a batch, as they ended.
-func lineSpan(q *Query, batch string) span {
-	sp := span{index: tasks.IndexLineEnd, prefix: tasks.LinePrefix(batch), back: q.Newest,
+func lineSpan(q *Query, batchID string) span {
+	sp := span{index: taskactor.IndexLineEnd, prefix: taskactor.LinePrefix(batchID), back: q.Newest,
 		parse: func(key []byte) (string, bool) {
-			_, _, number, ok := tasks.ParseLineEndKey(key)
-			return batches.LineID(batch, number), ok
+			_, _, number, ok := taskactor.ParseLineEndKey(key)
+			return batch.LineID(batchID, number), ok
 		},
 		skip: func(_ string, r cluster.IndexRow) bool {
-			row, ok := tasks.ParseLineRow(r.Value)
+			row, ok := taskactor.ParseLineRow(r.Value)
 			return ok && q.State != task.None && row.Failed != (q.State != task.Completed)
 		}}
 	sp.ending(q)
@@ -127,18 +127,18 @@ func (s *Service) linesOf(ctx context.Context, l *look, sp *span, cur cursor) ([
 	if l.q.All {
 		return nil, errBatchOfAll()
 	}
-	batch := tenant.Own(ctx, l.q.Batch)
-	lines, err := s.o.Batch(ctx, batch)
+	batchID := tenant.Own(ctx, l.q.Batch)
+	lines, err := s.o.Batch(ctx, batchID)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case l.q.State.Final():
-		*sp = lineSpan(&l.q, batch)
-	case sp.index == tasks.IndexReady, sp.index == tasks.IndexRunning:
-		sp.skip = func(id string, _ cluster.IndexRow) bool { return !strings.HasPrefix(id, batch+"-") }
+		*sp = lineSpan(&l.q, batchID)
+	case sp.index == taskactor.IndexReady, sp.index == taskactor.IndexRunning:
+		sp.skip = func(id string, _ cluster.IndexRow) bool { return !strings.HasPrefix(id, batchID+"-") }
 	default:
-		*sp = span{index: tasks.IndexLine, prefix: tasks.LinePrefix(batch), back: l.q.Newest}
+		*sp = span{index: taskactor.IndexLine, prefix: taskactor.LinePrefix(batchID), back: l.q.Newest}
 	}
 	for _, key := range cur {
 		if !bytes.HasPrefix(key, sp.prefix) {
@@ -150,8 +150,8 @@ func (s *Service) linesOf(ctx context.Context, l *look, sp *span, cur cursor) ([
 		for n, st := range ss {
 			st.read = func(from []byte, max int) (rows []indexRow, ended bool, err error) {
 				for number := range numbers(from, sp.prefix, lines, sp.back) {
-					if id := batches.LineID(batch, number); s.o.System.Router.ShardOf(tasks.Key(id)) == n {
-						key := tasks.LineKey(batch, number)
+					if id := batch.LineID(batchID, number); s.o.System.Router.ShardOf(taskactor.Key(id)) == n {
+						key := taskactor.LineKey(batchID, number)
 						if rows = append(rows, indexRow{sort: key, key: key, id: id}); len(rows) == max {
 							return rows, false, nil
 						}

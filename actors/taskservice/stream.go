@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -186,7 +186,7 @@ func (s *Service) streams(ctx context.Context, cur cursor, sp span, settled func
 func (s *Service) records(ctx context.Context, shard int, ids []string) ([]*task.Record, error) {
 	keys := make([]persistence.Key, len(ids))
 	for i, id := range ids {
-		keys[i] = tasks.Key(id)
+		keys[i] = taskactor.Key(id)
 	}
 	logs, err := s.o.System.Router.ReadAll(ctx, shard, keys)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/quota"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/actors/tasks"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster/trace"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -120,7 +120,7 @@ func (s *Service) SubmitScheduled(ctx context.Context, id string, spec *task.Spe
 	return out.Err
 }
 
-// admission is a quotas.Desk, or one for many tasks of a request.
+// admission is a quotaactor.Desk, or one for many tasks of a request.
 type admission interface {
 	Admit(ctx context.Context, tenant string, priority, n, bytes int) error
 }
@@ -179,7 +179,7 @@ func (s *Service) create(ctx context.Context, all []entry) (existed bool, fresh,
 
 // resubmit asks a task that exists whether it is the same.
 func (s *Service) resubmit(ctx context.Context, e *entry) {
-	v, err := s.o.System.Router.Ask(ctx, tasks.Key(e.id), e.m)
+	v, err := s.o.System.Router.Ask(ctx, taskactor.Key(e.id), e.m)
 	*e.out = Submitted{ID: e.m.Spec.ID, Err: err}
 	if a, ok := v.(task.Accepted); ok {
 		e.out.Version, e.out.State, e.out.Existed = a.Version, a.State, a.Existed
@@ -198,7 +198,7 @@ func (s *Service) repeats(ctx context.Context, refused []entry) {
 	defer cancel()
 	shards := map[int][]*entry{}
 	for i := range refused {
-		shard := s.o.System.Router.ShardOf(tasks.Key(refused[i].id))
+		shard := s.o.System.Router.ShardOf(taskactor.Key(refused[i].id))
 		shards[shard] = append(shards[shard], &refused[i])
 	}
 	var wg sync.WaitGroup

@@ -10,5 +10,5 @@
 // What goes wrong becomes a fault.Kind here. It says nothing about the next call, which is to somebody else: so the limit of these engines
 // does not adapt, and their circuit does not open.
 //
-// Left to others: rendering, and what a step may say (actors/task), when to try again (tasks.Policy), and which answer keeps to its form (actors/infer).
+// Left to others: rendering, and what a step may say (actors/task), when to try again (taskactor.Policy), and which answer keeps to its form (actors/engine).
 package tool

@@ -14,9 +14,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/open-autoglm/autoglm/actors/backoff"
-	"github.com/open-autoglm/autoglm/actors/egress"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
+	"github.com/open-autoglm/autoglm/actors/outbound/egress"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cluster/trace"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -56,7 +56,7 @@ func (h *HTTP) Models(context.Context) ([]string, error) { return []string{task.
 func (h *HTTP) Close() { h.tr.CloseIdleConnections() }
 
 // Do makes one request; its answer's body is the output.
-func (h *HTTP) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (h *HTTP) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	c := r.Tool
 	u, err := url.Parse(c.URL)
 	if err != nil {
@@ -101,7 +101,7 @@ func (h *HTTP) Do(ctx context.Context, r *infer.Request) (*infer.Response, error
 	if !utf8.Valid(body) {
 		return nil, refused(fault.Invalid, u.Host, "the tool's response is not UTF-8 text")
 	}
-	return &infer.Response{Text: string(body), FinishReason: "stop", Model: u.Host}, nil
+	return &engine.Response{Text: string(body), FinishReason: "stop", Model: u.Host}, nil
 }
 
 // tooLong is final: it would be as long again.

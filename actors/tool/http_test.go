@@ -14,10 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/backoff"
-	"github.com/open-autoglm/autoglm/actors/egress"
-	"github.com/open-autoglm/autoglm/actors/egress/egresstest"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
+	"github.com/open-autoglm/autoglm/actors/outbound/egress"
+	"github.com/open-autoglm/autoglm/actors/outbound/egress/egresstest"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cluster/ports"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -30,14 +30,14 @@ func allowed(t *testing.T) *HTTP {
 	return h
 }
 
-func do(t *testing.T, h *HTTP, c *task.Call) (*infer.Response, error) {
+func do(t *testing.T, h *HTTP, c *task.Call) (*engine.Response, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	if c.Method == "" {
 		c.Method = http.MethodGet
 	}
-	return h.Do(ctx, &infer.Request{Tool: c, Trace: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
+	return h.Do(ctx, &engine.Request{Tool: c, Trace: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
 }
 
 func TestARequestIsSentAsItsStepSays(t *testing.T) {
@@ -182,7 +182,7 @@ func TestAToolThatMisbehaves(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
-	_, err = h.Do(ctx, &infer.Request{Tool: &task.Call{Method: "GET", URL: s.URL + "/slow"}})
+	_, err = h.Do(ctx, &engine.Request{Tool: &task.Call{Method: "GET", URL: s.URL + "/slow"}})
 	require.Equal(t, fault.Timeout, fault.KindOf(err))
 
 	nobody, err := ports.Reserve("127.0.0.1:0")

@@ -12,7 +12,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/sys"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -76,7 +76,7 @@ func (w *Wasm) Models(context.Context) ([]string, error) {
 func (w *Wasm) Close() { w.machines.close() }
 
 // Ready compiles a module that is not compiled yet: that takes seconds, and is none of the step's time.
-func (w *Wasm) Ready(ctx context.Context, r *infer.Request) error {
+func (w *Wasm) Ready(ctx context.Context, r *engine.Request) error {
 	m, err := w.machine(ctx, r.Tool)
 	if err == nil {
 		w.machines.put(m)
@@ -105,7 +105,7 @@ func CheckMemory(key string, mb, most int) error {
 }
 
 // Do runs one function.
-func (w *Wasm) Do(ctx context.Context, r *infer.Request) (*infer.Response, error) {
+func (w *Wasm) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	c := r.Tool
 	m, err := w.machine(ctx, c)
 	if err != nil {
@@ -116,7 +116,7 @@ func (w *Wasm) Do(ctx context.Context, r *infer.Request) (*infer.Response, error
 	if err != nil {
 		return nil, err
 	}
-	return &infer.Response{Text: out, FinishReason: "stop", Model: c.Module + "@" + sumPrefix + m.of.sum}, nil
+	return &engine.Response{Text: out, FinishReason: "stop", Model: c.Module + "@" + sumPrefix + m.of.sum}, nil
 }
 
 // run makes an instance for one call.

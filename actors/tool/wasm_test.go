@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -65,7 +65,7 @@ func call(w *Wasm, within time.Duration, c task.Call, input string) (string, err
 		c.MemoryMB = task.WasmMemory
 	}
 	c.Input = []byte(input)
-	r, err := w.Do(ctx, &infer.Request{Tool: &c})
+	r, err := w.Do(ctx, &engine.Request{Tool: &c})
 	if err != nil {
 		return "", err
 	}
@@ -77,9 +77,9 @@ func TestAFunctionIsRun(t *testing.T) {
 		t.Skip("compiles modules: ten times slower with the race detector")
 	}
 	w, _ := shelved(t, nil)
-	require.NoError(t, w.Ready(t.Context(), &infer.Request{Tool: &task.Call{Module: "main", MemoryMB: task.WasmMemory}}))
+	require.NoError(t, w.Ready(t.Context(), &engine.Request{Tool: &task.Call{Module: "main", MemoryMB: task.WasmMemory}}))
 	require.Len(t, w.machines.by, 1, "before it is called")
-	require.Equal(t, fault.Unavailable, fault.KindOf(w.Ready(t.Context(), &infer.Request{Tool: &task.Call{Module: "missing", MemoryMB: 1}})))
+	require.Equal(t, fault.Unavailable, fault.KindOf(w.Ready(t.Context(), &engine.Request{Tool: &task.Call{Module: "missing", MemoryMB: 1}})))
 	for _, c := range []task.Call{{Module: "main"}, {Module: "library", Function: "score"}} {
 		for range 3 { // each time a new instance
 			out, err := call(w, time.Minute, c, `score three short words`)
@@ -98,7 +98,7 @@ func TestAFunctionIsRun(t *testing.T) {
 	require.Equal(t, `{"words":1}`, out, "by its hash")
 	require.Len(t, w.machines.by, 2)
 
-	r, err := w.Do(t.Context(), &infer.Request{Tool: &task.Call{Module: "main", MemoryMB: task.WasmMemory, Input: []byte(`score`)}})
+	r, err := w.Do(t.Context(), &engine.Request{Tool: &task.Call{Module: "main", MemoryMB: task.WasmMemory, Input: []byte(`score`)}})
 	require.NoError(t, err)
 	require.Equal(t, "main@"+strings.TrimPrefix(names[3], "wasm:"), r.Model, "which bytes ran is journaled with the answer")
 }
@@ -164,7 +164,7 @@ func TestModulesThatMisbehave(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(50*time.Millisecond, cancel) // the node stops, or the task was cancelled
-	_, err = w.Do(ctx, &infer.Request{Tool: &task.Call{Module: "main", MemoryMB: task.WasmMemory, Input: []byte(`loop`)}})
+	_, err = w.Do(ctx, &engine.Request{Tool: &task.Call{Module: "main", MemoryMB: task.WasmMemory, Input: []byte(`loop`)}})
 	require.Equal(t, fault.Unavailable, fault.KindOf(err), "%v", err)
 }
 

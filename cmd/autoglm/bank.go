@@ -3,8 +3,8 @@
 package main
 
 import (
-	"github.com/open-autoglm/autoglm/actors/bank"
 	"github.com/open-autoglm/autoglm/node"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // With -tags bank the nodes have the example's accounts and transfers: for the chaos tests and docs/actors.md.

@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node/api/client"
@@ -342,8 +342,8 @@ func newBatchResults(app *cli.App) *cobra.Command {
 			if failed != "" && same(out, failed) {
 				return cli.Usage("--out and --errors name the same file: use two different files")
 			}
-			if format != "" && !slices.Contains(sheet.Formats(), format) {
-				return cli.Usage("--format is %q: use %s", format, strings.Join(sheet.Formats(), ", "))
+			if format != "" && !slices.Contains(tablefile.Formats(), format) {
+				return cli.Usage("--format is %q: use %s", format, strings.Join(tablefile.Formats(), ", "))
 			}
 			if format != "" && failed != "" {
 				return cli.Usage("--errors does not work with --format: a table has failed lines, too")
@@ -379,8 +379,8 @@ func newBatchResults(app *cli.App) *cobra.Command {
 	app.ClientFlags(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "`file` for the completed lines")
 	cmd.Flags().StringVar(&failed, "errors", "", "`file` for the failed lines")
-	cmd.Flags().StringVar(&format, "format", "", "get a table in this `format`: "+strings.Join(sheet.Formats(), ", "))
-	cli.Complete(cmd, "format", sheet.Formats()...)
+	cmd.Flags().StringVar(&format, "format", "", "get a table in this `format`: "+strings.Join(tablefile.Formats(), ", "))
+	cli.Complete(cmd, "format", tablefile.Formats()...)
 	return cmd
 }
 

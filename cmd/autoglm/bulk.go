@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node/api/client"
@@ -73,7 +73,7 @@ func (m *manyFlags) filter(now time.Time) (f wire.BulkFilter, err error) {
 	q, err := m.query() // checks the state
 	f.State, f.Model, f.Metadata = m.state, m.model, q.Metadata
 	for _, at := range []*string{&f.Since, &f.Until} {
-		if ago, err := input.Duration(*at); *at != "" && err == nil && ago >= 0 {
+		if ago, err := parse.Duration(*at); *at != "" && err == nil && ago >= 0 {
 			*at = now.Add(-ago).UTC().Format(time.RFC3339Nano)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/chaos"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // chaosNodes is how many nodes TestChaos breaks, unless AUTOGLM_CHAOS_NODES says otherwise.
@@ -40,7 +40,7 @@ func TestChaos(t *testing.T) {
 	}
 }
 
-// TestChaosBank is TestChaos, with the same variables, for the bank of actors/bank: its accounts and transfers are messaged from
+// TestChaosBank is TestChaos, with the same variables, for the bank of node/guide/bank: its accounts and transfers are messaged from
 // outside, through package actorclient, while the cluster breaks, and afterwards the money is counted.
 func TestChaosBank(t *testing.T) {
 	if testing.Short() {

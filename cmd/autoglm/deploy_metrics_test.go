@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/metrics"
 	"github.com/open-autoglm/autoglm/node"
 )
 
@@ -18,7 +18,7 @@ import (
 func checkMetrics(t *testing.T, nodes []*deployed) {
 	t.Helper()
 	known := names{}
-	meter.New(known)
+	metrics.New(known)
 	known.MustRegister(node.NewWorkMetrics(nil))
 	for _, d := range nodes {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, d.url+"/metrics", nil)

@@ -15,7 +15,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/result/flat"
+	"github.com/open-autoglm/autoglm/actors/task/result/flat"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node/api/apitest"
 	"github.com/open-autoglm/autoglm/node/api/wire"

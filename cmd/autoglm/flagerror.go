@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 )
 
 // flagError says what is wrong with a flag's value in a user's words: pflag shows what Go's parsers said.
@@ -16,7 +16,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	if flag, ok := strings.CutPrefix(text, "unknown flag: --"); ok {
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if near := input.Nearest(flag, names); near != "" {
+		if near := parse.Nearest(flag, names); near != "" {
 			text += " (did you mean --" + near + "?)"
 		}
 		return errors.New(text)

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 )
 
 // inputValue is the value of a flag that people write in more ways than pflag reads.
@@ -24,7 +24,7 @@ func (v inputValue) Set(text string) error {
 	return v.Value.Set(plain)
 }
 
-// readAsInput has the whole numbers and durations of all flags of a command, and of those below it, read by package input.
+// readAsInput has the whole numbers and durations of all flags of a command, and of those below it, read by package parse.
 func readAsInput(cmd *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		if _, done := f.Value.(inputValue); done {
@@ -33,12 +33,12 @@ func readAsInput(cmd *cobra.Command) {
 		switch f.Value.Type() {
 		case "int", "int64", "uint", "uint64":
 			f.Value = inputValue{f.Value, func(text string) (string, error) {
-				n, err := input.Integer(text)
+				n, err := parse.Integer(text)
 				return strconv.FormatInt(n, 10), err
 			}}
 		case "duration":
 			f.Value = inputValue{f.Value, func(text string) (string, error) {
-				d, err := input.Duration(text)
+				d, err := parse.Duration(text)
 				return d.String(), err
 			}}
 			if f.DefValue == "0s" { // the help leaves out a default of 0 only

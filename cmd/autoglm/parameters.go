@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/open-autoglm/autoglm/actors/enrich"
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 )
@@ -30,7 +30,7 @@ func (p *parameterFlags) add(cmd *cobra.Command) {
 }
 
 // read returns the values of the flags, or an error that names the invalid one.
-func (p *parameterFlags) read() (v enrich.Parameters, err error) {
+func (p *parameterFlags) read() (v columns.Parameters, err error) {
 	v.MaxTokens, v.ReasoningEffort = p.maxTokens, p.effort
 	if p.cmd.Flags().Changed("temperature") {
 		if !(p.temperature >= 0 && p.temperature <= 2) {

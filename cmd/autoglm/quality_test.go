@@ -23,7 +23,7 @@ import (
 // qualityEnv names the chat model of make quality. The tests of this file are skipped without it.
 const qualityEnv = "AUTOGLM_QUALITY"
 
-const bankingMessages = "../../actors/testdata/banking77-60.csv"
+const bankingMessages = "../../actors/pipeline/testdata/banking77-60.csv"
 
 func qualityModel(t *testing.T) string {
 	name := os.Getenv(qualityEnv)

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/quota"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -45,11 +45,11 @@ func readQuotas(app *cli.App, file string) (specs []quota.Terms, err error) {
 // parseQuotas reads documents, one for each tenant. What no quota has is an error: a limit that was misspelt, or cut to a whole number, would be
 // none, or another.
 func parseQuotas(b []byte) (specs []quota.Terms, err error) {
-	docs, broken := input.Documents(b)
+	docs, broken := parse.Documents(b)
 	for i, doc := range docs {
 		var s quota.Terms
 		t := reflect.TypeFor[quota.Terms]()
-		input.Nest(doc, t, "yaml")
+		parse.Nest(doc, t, "yaml")
 		if err = fits(doc.Content[0], t, ""); err == nil {
 			err = doc.Decode(&s)
 			s = s.Numbered()
@@ -106,11 +106,11 @@ func fits(n *yaml.Node, t reflect.Type, path string) error {
 		}
 	default:
 		want = "a whole number"
-		read := input.Integer
+		read := parse.Integer
 		if path == "hard.bytes" {
 			want = "a whole number, or one with a unit like 50GB"
 			read = func(text string) (int64, error) {
-				size, err := input.Size(text)
+				size, err := parse.Size(text)
 				return int64(min(size, math.MaxInt64)), err
 			}
 		}
@@ -150,7 +150,7 @@ func fieldsFit(n *yaml.Node, t reflect.Type, path string) error {
 		field := strings.TrimPrefix(path+"."+key.Value, ".")
 		switch of, known := types[key.Value]; {
 		case !known:
-			if near := input.Nearest(key.Value, names); near != "" {
+			if near := parse.Nearest(key.Value, names); near != "" {
 				return fmt.Errorf("line %d: unknown field %s: did you mean %s?", key.Line, field, near)
 			}
 			return fmt.Errorf("line %d: unknown field %s: use one of %s", key.Line, field, strings.Join(names, ", "))

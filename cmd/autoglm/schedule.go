@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/schedule"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
@@ -115,7 +115,7 @@ func scheduledTask(app *cli.App, file, prompt, steps, model string) (s *task.Spe
 		if err != nil {
 			return nil, cli.Usage("--task: %v", err)
 		}
-		if b = input.Text(b); bytes.HasPrefix(bytes.TrimSpace(b), []byte("[")) {
+		if b = parse.Text(b); bytes.HasPrefix(bytes.TrimSpace(b), []byte("[")) {
 			return nil, cli.Usage(`--task %s is a list: use one JSON object like {"prompt":"..."}, or name a list of steps with --steps`, file)
 		}
 		if s, err = task.ReadSpec(b); err != nil {
@@ -162,7 +162,7 @@ func momentFlag(name, text string) (*time.Time, error) {
 	if text == "" {
 		return nil, nil
 	}
-	t, err := input.Moment(text)
+	t, err := parse.Moment(text)
 	if err != nil {
 		return nil, cli.Usage("--%s is %q: %v", name, text, err)
 	}

@@ -72,7 +72,7 @@ func (e *countingEngine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // TestStepsSurviveAKilledNode: kill -9 in the middle of twenty questions of three hops and a tool each. The node goes on where it was: only what was at
 // the engine in that moment is asked again.
 func TestStepsSurviveAKilledNode(t *testing.T) {
-	questions, err := os.ReadFile(filepath.Join("..", "..", "actors", "testdata", "hotpot-20.jsonl"))
+	questions, err := os.ReadFile(filepath.Join("..", "..", "actors", "pipeline", "testdata", "hotpot-20.jsonl"))
 	require.NoError(t, err)
 	e := &countingEngine{asked: map[string]int{}, keys: map[string]string{}, left: 50, full: make(chan struct{})}
 	engine := httptest.NewServer(e)

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/open-autoglm/autoglm/actors/explain"
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/explain"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -36,7 +36,7 @@ type submitOptions struct {
 	timeout                   time.Duration
 	metadata                  []string
 	steps                     string // file
-	deadline, notBefore       string // see input.Moment
+	deadline, notBefore       string // see parse.Moment
 	rejected                  string // file
 	run                       string // names lines
 
@@ -291,7 +291,7 @@ func stepsFlag(file string) (task.Steps, error) {
 	if err != nil {
 		return nil, cli.Usage("--steps: %w", err)
 	}
-	steps, err := task.ReadSteps(input.Text(b))
+	steps, err := task.ReadSteps(parse.Text(b))
 	if err != nil {
 		return nil, cli.Usage("--steps %s: %s", file, fault.Shown(err))
 	}

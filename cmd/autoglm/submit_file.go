@@ -11,8 +11,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -28,18 +28,18 @@ func taskLines(in io.Reader, path string) (lines io.Reader, apart bool, err erro
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, false, cli.Usage("%s: %w", path, err)
 	}
-	if p := table.PackedAs(head); p.Name != "" {
-		return nil, false, fault.New(fault.Invalid, "", path, "is not text, but %s", p.Name).WithRemedy("%s", input.Unpacked(p, path+" | autoglm submit -"))
+	if p := textio.PackedAs(head); p.Name != "" {
+		return nil, false, fault.New(fault.Invalid, "", path, "is not text, but %s", p.Name).WithRemedy("%s", parse.Unpacked(p, path+" | autoglm submit -"))
 	}
 	file, _ := in.(*os.File)
-	if table.Wide(head) != "" {
-		file, buf = nil, bufio.NewReaderSize(table.Text(buf, ""), headMax)
+	if textio.Wide(head) != "" {
+		file, buf = nil, bufio.NewReaderSize(textio.Text(buf, ""), headMax)
 		head, _ = buf.Peek(headMax)
 	}
 	if err := otherCharset(head, path); err != nil {
 		return nil, false, err
 	}
-	begin, noted := pastNotes(table.TrimMark(head))
+	begin, noted := pastNotes(textio.TrimMark(head))
 	list := bytes.HasPrefix(begin, []byte("["))
 	if !list && !goesOn(begin, len(head) < headMax) {
 		return buf, false, nil
@@ -57,7 +57,7 @@ func taskLines(in io.Reader, path string) (lines io.Reader, apart bool, err erro
 	if err != nil {
 		return nil, false, cli.Usage("%s: %w", path, err)
 	}
-	values := table.NewValues(whole)
+	values := textio.NewValues(whole)
 	for err == nil {
 		_, err = values.Next()
 	}
@@ -71,7 +71,7 @@ func taskLines(in io.Reader, path string) (lines io.Reader, apart bool, err erro
 	}
 	switch {
 	case err == nil:
-		return &valueLines{in: table.NewValues(whole)}, true, nil
+		return &valueLines{in: textio.NewValues(whole)}, true, nil
 	case list || noted:
 		return nil, false, fault.New(fault.Invalid, "", path, "is not valid JSON, and nothing was submitted: %s", fault.Plain(err)).WithRemedy("%s", fault.RemedyOf(err))
 	}
@@ -84,13 +84,13 @@ func otherCharset(head []byte, path string) error {
 	if len(head) == headMax { // the last character may be cut
 		head = head[:headMax-utf8.UTFMax]
 	}
-	_, err := table.Decode(head, "")
-	if !errors.Is(err, table.ErrCharset) {
+	_, err := textio.Decode(head, "")
+	if !errors.Is(err, textio.ErrCharset) {
 		return nil
 	}
-	said := strings.TrimSuffix(err.Error(), ": "+table.ErrCharset.Error())
+	said := strings.TrimSuffix(err.Error(), ": "+textio.ErrCharset.Error())
 	return fault.New(fault.Invalid, "", path, "is not UTF-8, and nothing was submitted: %s", said).
-		WithRemedy("convert it from its character set, for example: %s", input.Convert(err, path+" | autoglm submit -"))
+		WithRemedy("convert it from its character set, for example: %s", parse.Convert(err, path+" | autoglm submit -"))
 }
 
 func statOf(file *os.File) (os.FileInfo, error) {
@@ -121,7 +121,7 @@ func goesOn(text []byte, whole bool) bool {
 
 // valueLines gives JSON values as lines.
 type valueLines struct {
-	in   *table.Values
+	in   *textio.Values
 	left []byte // of the newest
 }
 
@@ -147,14 +147,14 @@ func (v *valueLines) Read(p []byte) (int, error) {
 const explainedMax = 32 << 20
 
 // whyBroken says in a user's words why reading the values of a file ended with err.
-func whyBroken(file io.ReadSeeker, in *table.Values, err error) error {
+func whyBroken(file io.ReadSeeker, in *textio.Values, err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("input ends unexpectedly after %d tasks", in.Count())
 	}
 	if _, e := file.Seek(0, io.SeekStart); e == nil {
 		if b, e := io.ReadAll(io.LimitReader(file, explainedMax)); e == nil && len(b) < explainedMax {
-			b = table.TrimMark(b)
-			if broken := input.Broken(b, json.Unmarshal(b, new(json.RawMessage))); broken != nil {
+			b = textio.TrimMark(b)
+			if broken := parse.Broken(b, json.Unmarshal(b, new(json.RawMessage))); broken != nil {
 				return broken
 			}
 		}

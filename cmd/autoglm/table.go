@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/open-autoglm/autoglm/actors/enrich"
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/tablerun"
 	"github.com/open-autoglm/autoglm/node/api/client"
@@ -48,7 +48,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.StringVar(&f.columns, "columns", "", "`columns` to fill from one answer, like 'category: billing|technical|other; urgency: 1-5'")
 	flags.StringVar(&f.schema, "schema", "", "`file` with a JSON schema of an object; each property fills a column")
 	flags.StringVar(&f.out, "out", "", "output `file`; its extension selects the format (default: standard output, in the format of the input)")
-	flags.StringVar(&f.format, "format", "", "output `format`: "+strings.Join(sheet.Formats(), ", "))
+	flags.StringVar(&f.format, "format", "", "output `format`: "+strings.Join(tablefile.Formats(), ", "))
 	flags.StringVar(&f.job.Model, "model", "", "`name` of the model (default: the default model of the cluster)")
 	flags.StringVar(&f.job.System, "system", "", "system `message` of each question")
 	flags.IntVar(&f.sample, "sample", 0, "ask only about the first `N` rows, show the answers, and estimate the whole table")
@@ -59,7 +59,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
 	f.parameters.add(cmd)
 	priorityFlag(cmd, &f.job.Priority, "(default normal)")
-	cli.Complete(cmd, "format", sheet.Formats()...)
+	cli.Complete(cmd, "format", tablefile.Formats()...)
 	return cmd
 }
 
@@ -91,26 +91,26 @@ func (f *tableFlags) questions() error {
 	if len(f.asks) != 1 {
 		return cli.Usage("--columns and --schema need one question about the row: use one --ask 'Classify this message: {Text}'")
 	}
-	a := enrich.Ask{Question: f.asks[0]}
+	a := columns.Ask{Question: f.asks[0]}
 	var err error
 	if f.columns != "" {
-		a.Columns, a.Schema, err = enrich.ParseColumns(f.columns)
+		a.Columns, a.Schema, err = columns.ParseColumns(f.columns)
 	} else if a.Schema, err = os.ReadFile(f.schema); err != nil {
 		return cli.Usage("--schema: %v", err)
 	} else {
-		a.Columns, err = enrich.ReadSchema(a.Schema)
+		a.Columns, err = columns.ReadSchema(a.Schema)
 	}
-	f.job.Asks = []enrich.Ask{a}
+	f.job.Asks = []columns.Ask{a}
 	return f.job.Named(0, err)
 }
 
 // parseAsk reads COLUMN=QUESTION.
-func parseAsk(text string) (enrich.Ask, error) {
+func parseAsk(text string) (columns.Ask, error) {
 	column, question, ok := strings.Cut(text, "=")
 	if column = strings.TrimSpace(column); !ok || column == "" || strings.TrimSpace(question) == "" {
-		return enrich.Ask{}, fault.New(fault.Invalid, "table.ask", "--ask", "is %.100q", text).WithRemedy("name the new column and the question: --ask 'country=Country of {City}'")
+		return columns.Ask{}, fault.New(fault.Invalid, "table.ask", "--ask", "is %.100q", text).WithRemedy("name the new column and the question: --ask 'country=Country of {City}'")
 	}
-	return enrich.Ask{Question: question, Columns: []sheet.Added{{Name: column}}}, nil
+	return columns.Ask{Question: question, Columns: []tablefile.Added{{Name: column}}}, nil
 }
 
 func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err error) {
@@ -126,15 +126,15 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	for _, warning := range f.job.Warnings() {
 		fmt.Fprintln(app.Err, "autoglm: warning:", warning)
 	}
-	if f.format != "" && !slices.Contains(sheet.Formats(), f.format) {
-		return cli.Usage("--format is %q: use %s", f.format, strings.Join(sheet.Formats(), ", "))
+	if f.format != "" && !slices.Contains(tablefile.Formats(), f.format) {
+		return cli.Usage("--format is %q: use %s", f.format, strings.Join(tablefile.Formats(), ", "))
 	}
 	if f.out == "-" {
 		f.out = ""
 	}
 	if f.format == "" && f.out != "" {
-		if f.format = sheet.FormatOf(f.out); f.format == "" {
-			return cli.Usage("--out %s: the format is unknown from the file name: use --format %s", f.out, strings.Join(sheet.Formats(), "|"))
+		if f.format = tablefile.FormatOf(f.out); f.format == "" {
+			return cli.Usage("--out %s: the format is unknown from the file name: use --format %s", f.out, strings.Join(tablefile.Formats(), "|"))
 		}
 	}
 	f.job.Path, f.job.Name = path, path
@@ -181,7 +181,7 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	f.job.Warn = warnings.Add
 	defer warnings.Print(app.Err)
 	began := time.Now()
-	n, columns, err := f.job.Run(ctx, f.sample)
+	n, names, err := f.job.Run(ctx, f.sample)
 	if p != nil {
 		p.Done()
 	}
@@ -194,7 +194,7 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	if f.format == "" {
 		f.format = n.Format
 	}
-	if err := f.write(app, columns, n); err != nil {
+	if err := f.write(app, names, n); err != nil {
 		return err
 	}
 	if app.JSON() && f.out != "" {
@@ -206,7 +206,7 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 		fmt.Fprintf(app.Err, "%d rows in %v: %s\n", n.Rows, time.Since(began).Round(100*time.Millisecond), summaryOf(n))
 	}
 	if n.Failed > 0 {
-		return &cli.TasksError{Text: fmt.Sprintf("%d questions have no answer: see the column %s; run the command again to ask them again", n.Failed, enrich.ErrorsColumn)}
+		return &cli.TasksError{Text: fmt.Sprintf("%d questions have no answer: see the column %s; run the command again to ask them again", n.Failed, columns.ErrorsColumn)}
 	}
 	return nil
 }
@@ -235,14 +235,14 @@ func summaryOf(n tablerun.Count) string {
 }
 
 // write writes the table; a file appears under its name when it is whole.
-func (f *tableFlags) write(app *cli.App, columns []string, n tablerun.Count) error {
-	notes := enrich.Notes{Errors: n.Failed > 0, Warnings: n.Warned > 0}
+func (f *tableFlags) write(app *cli.App, names []string, n tablerun.Count) error {
+	notes := columns.Notes{Errors: n.Failed > 0, Warnings: n.Warned > 0}
 	if f.out == "" {
-		return f.job.Write(app.Out, f.format, columns, notes, sheet.WriterOptions{})
+		return f.job.Write(app.Out, f.format, names, notes, tablefile.WriterOptions{})
 	}
-	mark := f.format == sheet.CSV && n.Wide // else Excel takes UTF-8 for another charset
+	mark := f.format == tablefile.CSV && n.Wide // else Excel takes UTF-8 for another charset
 	return writeWhole(f.out, func(w io.Writer) error {
-		return f.job.Write(w, f.format, columns, notes, sheet.WriterOptions{Mark: mark})
+		return f.job.Write(w, f.format, names, notes, tablefile.WriterOptions{Mark: mark})
 	})
 }
 
@@ -261,7 +261,7 @@ func (f *tableFlags) showSample(ctx context.Context, app *cli.App, c *client.Cli
 	}
 	tab := cli.NewTable(header...)
 	number := 0
-	err = f.job.Rows(f.sample, func(source *sheet.Source, row sheet.Row, answers []enrich.Answer) error {
+	err = f.job.Rows(f.sample, func(source *tablefile.Source, row tablefile.Row, answers []columns.Answer) error {
 		number++
 		values, failures := f.job.Values(source.Columns(), row, answers)
 		var cells []any

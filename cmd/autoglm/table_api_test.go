@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/xuri/excelize/v2"
 
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/node/api/client"
 )
 
@@ -88,9 +88,9 @@ func (x *tables) samples() map[string]string {
 	city := "Zürich"
 	require.NoError(x.t, parquet.Write(&pq, []person{{"José", &city, 1980}, {"Anna", nil, 1981}, {"Bob", &city, 1982}}))
 	return map[string]string{
-		sheet.CSV: x.file("Kunden Übersicht.csv", "Name;City;Born\nJosé;Zürich;1980\nAnna;;1981\nBob;Zürich;1982\n"), sheet.TSV: x.file("c.tsv", "Name\tCity\nJosé\tZürich\nAnna\t\nBob\tZürich\n"),
-		sheet.JSONL: x.file("c.jsonl", `{"Name":"José","City":"Zürich","tags":[1,2.50]}`+"\n"+`{"Name":"Anna"}`+"\n"+`{"Name":"Bob","City":"Zürich"}`+"\n"),
-		sheet.XLSX:  x.file("c.xlsx", xlsx.String()), sheet.Parquet: x.file("c.parquet", pq.String()),
+		tablefile.CSV: x.file("Kunden Übersicht.csv", "Name;City;Born\nJosé;Zürich;1980\nAnna;;1981\nBob;Zürich;1982\n"), tablefile.TSV: x.file("c.tsv", "Name\tCity\nJosé\tZürich\nAnna\t\nBob\tZürich\n"),
+		tablefile.JSONL: x.file("c.jsonl", `{"Name":"José","City":"Zürich","tags":[1,2.50]}`+"\n"+`{"Name":"Anna"}`+"\n"+`{"Name":"Bob","City":"Zürich"}`+"\n"),
+		tablefile.XLSX:  x.file("c.xlsx", xlsx.String()), tablefile.Parquet: x.file("c.parquet", pq.String()),
 	}
 }
 
@@ -127,14 +127,14 @@ func TestTablesOfTheAPI(t *testing.T) {
 			require.Equal(t, "completed", done.Status)
 			require.EqualValues(t, 4, done.Counts.Total, "an empty cell is not asked, and equal questions once")
 			require.Equal(t, file, done.InputFileID)
-			for _, to := range sheet.Formats() {
+			for _, to := range tablefile.Formats() {
 				out := filepath.Join(t.TempDir(), "out."+to)
 				x.must(path, "--ask", "country=Country of {City}", "--ask", "Name=Mr {Name}", "--out", out)
 				want, err := os.ReadFile(out)
 				require.NoError(t, err)
 				got, header, status := x.get("/v1/batches/" + b.ID + "/content?format=" + to)
 				require.Equal(t, 200, status, "%s", got)
-				if to == sheet.XLSX { // a zip file has the time
+				if to == tablefile.XLSX { // a zip file has the time
 					want, got = cellsOf(t, want), cellsOf(t, got)
 				}
 				require.Equal(t, string(want), string(got), to)
@@ -148,7 +148,7 @@ func TestTablesOfTheAPI(t *testing.T) {
 			}
 			same, _, _ := x.get("/v1/batches/" + b.ID + "/content")
 			again, _, _ := x.get("/v1/batches/" + b.ID + "/content?format=" + url.QueryEscape(format))
-			if format != sheet.XLSX {
+			if format != tablefile.XLSX {
 				require.Equal(t, string(again), string(same), "the default is the format of the input")
 			}
 		})

@@ -31,7 +31,7 @@ func tableRows(t *testing.T, path string) [][]string {
 
 // TestARealTableIsRepaired: an engine that knows the right values answers for whole rows. The wrong cells are repaired, and all others are as they were.
 func TestARealTableIsRepaired(t *testing.T) {
-	data := "../../actors/testdata/"
+	data := "../../actors/pipeline/testdata/"
 	dirty := tableRows(t, data+"hospital-100.csv")
 	columns := dirty[0]
 	want := [][]string{columns}

@@ -19,8 +19,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/open-autoglm/autoglm/actors/enrich"
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node"
@@ -231,7 +231,7 @@ func TestMistakesWithTables(t *testing.T) {
 func TestParseAsk(t *testing.T) {
 	a, err := parseAsk(" country = is {a}=b? ")
 	require.NoError(t, err)
-	require.Equal(t, enrich.Ask{Question: " is {a}=b? ", Columns: []sheet.Added{{Name: "country"}}}, a)
+	require.Equal(t, columns.Ask{Question: " is {a}=b? ", Columns: []tablefile.Added{{Name: "country"}}}, a)
 	for _, text := range []string{"", "question {a}", "=q", "a= "} {
 		_, err := parseAsk(text)
 		require.NotEmpty(t, fault.RemedyOf(err), text)

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/engines"
 	"github.com/open-autoglm/autoglm/persistence/fault"

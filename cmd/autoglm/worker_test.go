@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/node"
 )
 

@@ -27,7 +27,7 @@ glm-env = GLM_EXACT=$(GLM_EXACT) CGO_ENABLED=1 CGO_CFLAGS="$(glm-flags)" CGO_CXX
 GLM_ENV = $(call glm-env,$(GLM_MARCH))
 
 # Everything a rebuild depends on; go build itself decides what is stale, so this is only to skip calling it.
-GLM_SOURCES := $(shell find cmd/glm-worker actors/process/gguf -name '*.go' -o -name '*.[ch]') go.mod go.sum
+GLM_SOURCES := $(shell find cmd/glm-worker actors/engine/process/gguf -name '*.go' -o -name '*.[ch]') go.mod go.sum
 
 bin/glm-worker: $(GLM_SOURCES) cmd/glm-worker/build.mk
 	@echo "glm-worker: building for $(GLM_MARCH); llama.cpp takes about 3 minutes the first time, then it is cached"

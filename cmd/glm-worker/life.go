@@ -15,7 +15,7 @@ import (
 	"golang.org/x/net/netutil"
 	"golang.org/x/sys/unix"
 
-	"github.com/open-autoglm/autoglm/actors/process/gguf"
+	"github.com/open-autoglm/autoglm/actors/engine/process/gguf"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/chat"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/cores"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/cpulevel"

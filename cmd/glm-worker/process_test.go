@@ -25,7 +25,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/process/gguf/gguftest"
+	"github.com/open-autoglm/autoglm/actors/engine/process/gguf/gguftest"
 )
 
 // The tests run real workers: this test binary plays them, and the parents of some, when it is told to.

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/singleflight"
 	"golang.org/x/time/rate"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/actorv1/actorv1connect"
 	"github.com/open-autoglm/autoglm/persistence/fault"

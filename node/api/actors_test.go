@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/gate"
 	"github.com/open-autoglm/autoglm/cluster"
@@ -25,6 +24,7 @@ import (
 	"github.com/open-autoglm/autoglm/node/api/actorv1"
 	"github.com/open-autoglm/autoglm/node/api/actorv1/actorv1connect"
 	"github.com/open-autoglm/autoglm/node/api/apitest"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

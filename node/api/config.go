@@ -13,8 +13,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/settings"
+	"github.com/open-autoglm/autoglm/actors/admin/settings"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/access"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -77,7 +77,7 @@ func (s *Server) getConfig(ctx context.Context, in *configInput) (*configOutput,
 	var wait time.Duration
 	var err error
 	if in.Wait != "" {
-		if wait, err = input.Duration(in.Wait); err != nil || wait < 0 || wait > s.limits().WaitMax {
+		if wait, err = parse.Duration(in.Wait); err != nil || wait < 0 || wait > s.limits().WaitMax {
 			return nil, s.problem(ctx, invalid("wait", "is %q: use 0s to %v", in.Wait, s.limits().WaitMax))
 		}
 	}

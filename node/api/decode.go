@@ -8,8 +8,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -26,9 +26,9 @@ func decodeSpec(b []byte) (*task.Spec, error) {
 	return spec, nil
 }
 
-// inputProblem is what a client is told of input.Read's errors.
+// inputProblem is what a client is told of parse.Read's errors.
 func inputProblem(err error) *wire.Problem {
-	if _, ok := errors.AsType[*input.NoJSON](err); ok {
+	if _, ok := errors.AsType[*parse.NoJSON](err); ok {
 		return malformed("", "%s", fault.Plain(err)).With("", fault.RemedyOf(err))
 	}
 	return wire.ProblemOf(err)
@@ -37,20 +37,20 @@ func inputProblem(err error) *wire.Problem {
 // strictJSON reads the bodies of huma's routes as decodeSpec reads tasks: a field that a route does not know would be left out silently.
 var strictJSON = huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeBody}
 
-var bodyForm = input.Form{Name: "this request's body", Like: `{"...":...}`}
+var bodyForm = parse.Form{Name: "this request's body", Like: `{"...":...}`}
 
 // decodeBody is called twice by huma: with an *any to hold the body against its schema, and with what the route takes.
 func decodeBody(b []byte, into any) error {
-	b = table.TrimMark(b)
+	b = textio.TrimMark(b)
 	_, any := into.(*any)
 	if any || string(bytes.TrimSpace(b)) == "null" {
 		err := json.Unmarshal(b, into)
-		if broken := input.Broken(b, err); broken != nil {
+		if broken := parse.Broken(b, err); broken != nil {
 			return bodyError{inputProblem(broken)}
 		}
 		return err
 	}
-	if err := input.Read(b, into, bodyForm); err != nil {
+	if err := parse.Read(b, into, bodyForm); err != nil {
 		return bodyError{inputProblem(err)}
 	}
 	return nil
@@ -67,10 +67,10 @@ func (e bodyError) Error() string {
 // decodeArray splits a JSON array of at most max tasks; each is decoded apart, so that one
 // bad entry spares the others.
 func decodeArray(b []byte, max int) ([]json.RawMessage, error) {
-	if err := input.NotUTF8(b); err != nil {
+	if err := parse.NotUTF8(b); err != nil {
 		return nil, inputProblem(err)
 	}
-	broken := func(err error) error { return inputProblem(input.Broken(b, err)) }
+	broken := func(err error) error { return inputProblem(parse.Broken(b, err)) }
 	dec := json.NewDecoder(bytes.NewReader(b))
 	if _, err := dec.Token(); err != nil { // the '['
 		return nil, broken(err)

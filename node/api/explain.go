@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/explain"
+	"github.com/open-autoglm/autoglm/actors/task/explain"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
-	"github.com/open-autoglm/autoglm/actors/audit"
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/access"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -101,7 +101,7 @@ func (s *Server) createKey(ctx context.Context, in *createKeyInput) (*newKeyOutp
 	}
 	var err error
 	if q.ExpiresIn != "" {
-		if w.Lives, err = input.Duration(q.ExpiresIn); err != nil || w.Lives <= 0 {
+		if w.Lives, err = parse.Duration(q.ExpiresIn); err != nil || w.Lives <= 0 {
 			return nil, s.problem(ctx, invalid("expires_in", "is %q: use a time in the future, like 30d or 720h, or omit it for no expiry", q.ExpiresIn))
 		}
 	}
@@ -200,7 +200,7 @@ func (s *Server) rotateKey(ctx context.Context, in *rotateKeyInput) (*newKeyOutp
 	var keep time.Duration
 	if in.Body != nil && in.Body.KeepOldFor != "" {
 		var err error
-		if keep, err = input.Duration(in.Body.KeepOldFor); err != nil {
+		if keep, err = parse.Duration(in.Body.KeepOldFor); err != nil {
 			return nil, s.problem(ctx, invalid("keep_old_for", "is %q: %v", in.Body.KeepOldFor, err))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/open-autoglm/autoglm/actors/quota"
-	"github.com/open-autoglm/autoglm/actors/quotas"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/access"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -19,7 +19,7 @@ import (
 
 // Quotas is what the routes of quotas need of the node.
 type Quotas interface {
-	Book(ctx context.Context) (quotas.Book, error)
+	Book(ctx context.Context) (quotaactor.Book, error)
 	Set(ctx context.Context, s quota.Terms) error
 	// Apply sets several, or none of them.
 	Apply(ctx context.Context, all []quota.Terms) error
@@ -153,7 +153,7 @@ type quotaInput struct {
 
 func (s *Server) deleteQuota(ctx context.Context, in *quotaInput) (*struct{}, error) {
 	err := tenant.Check(in.Tenant)
-	var book quotas.Book
+	var book quotaactor.Book
 	if err == nil {
 		book, err = s.quotas.Book(ctx)
 	}

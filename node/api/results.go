@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/result"
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/result"
 	"github.com/open-autoglm/autoglm/cluster/trace"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
@@ -52,7 +52,7 @@ func (s *Server) results(w http.ResponseWriter, r *http.Request) {
 			if page.lines == 0 && out.begun && f.follow {
 				out.add(wire.Result{Cursor: cursor})
 			}
-			out.buf.Write(table.Escape(page.text.Bytes()))
+			out.buf.Write(textio.Escape(page.text.Bytes()))
 			quiet = time.Now()
 			if out.flush() != nil {
 				return
@@ -152,7 +152,7 @@ func resultFilterOf(q url.Values) (f *resultFilter, err error) {
 	}
 	for name, flag := range map[string]*bool{"follow": &f.follow, "prompt": &f.prompt} {
 		if raw := q.Get(name); raw != "" {
-			if *flag, err = input.Bool(raw); err != nil {
+			if *flag, err = parse.Bool(raw); err != nil {
 				return nil, invalid(name, "is %q: use true or false", raw)
 			}
 		}

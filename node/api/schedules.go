@@ -9,12 +9,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/open-autoglm/autoglm/actors/schedule"
-	"github.com/open-autoglm/autoglm/actors/schedules"
+	"github.com/open-autoglm/autoglm/actors/schedule/scheduleactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
-// Schedules is what the routes of schedules need of the node; *schedules.Schedules is one.
+// Schedules is what the routes of schedules need of the node; *scheduleactor.Schedules is one.
 type Schedules interface {
 	Create(ctx context.Context, p schedule.Plan) (schedule.State, error)
 	Get(ctx context.Context, name string) (schedule.State, error)
@@ -49,13 +49,13 @@ func (s *Server) scheduleRoutes(mux *http.ServeMux, api huma.API) {
 		summary, text string
 		msg           func(*scheduleInput) any
 	}{
-		"pause":  {"Pause a schedule", "No tasks are submitted until you resume the schedule.", func(*scheduleInput) any { return schedules.Pause{} }},
-		"resume": {"Resume a schedule", "Continues with the next time. Runs that were due during the pause are skipped.", func(*scheduleInput) any { return schedules.Resume{} }},
+		"pause":  {"Pause a schedule", "No tasks are submitted until you resume the schedule.", func(*scheduleInput) any { return scheduleactor.Pause{} }},
+		"resume": {"Resume a schedule", "Continues with the next time. Runs that were due during the pause are skipped.", func(*scheduleInput) any { return scheduleactor.Resume{} }},
 		"run": {"Run a schedule now", "Submits the task now, even if the schedule is paused or its last task is still running.", func(in *scheduleInput) any {
 			if in.Request == "" {
 				in.Request = uuid.NewString()
 			}
-			return schedules.Fire{Request: uuid.NewSHA1(uuid.NameSpaceOID, []byte(in.Request)).String()}
+			return scheduleactor.Fire{Request: uuid.NewSHA1(uuid.NameSpaceOID, []byte(in.Request)).String()}
 		}},
 	} {
 		huma.Register(api, huma.Operation{OperationID: verb + "-schedule", Method: "POST", Path: "/v1/schedules/{name}/" + verb, Tags: []string{tag},
@@ -156,7 +156,7 @@ func (s *Server) listSchedules(ctx context.Context, _ *struct{}) (*schedulesOutp
 }
 
 func (s *Server) deleteSchedule(ctx context.Context, in *scheduleInput) (*struct{}, error) {
-	if _, err := s.changeSchedule(ctx, "schedule.delete", in.Name, schedules.Delete{}); err != nil {
+	if _, err := s.changeSchedule(ctx, "schedule.delete", in.Name, scheduleactor.Delete{}); err != nil {
 		return nil, s.problem(ctx, err)
 	}
 	return nil, nil

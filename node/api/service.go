@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/explain"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/explain"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 )
 
@@ -76,7 +76,7 @@ type Service interface {
 	// Status says how the node and the tasks of the whole cluster are: for /v1/status and the CLI.
 	Status(ctx context.Context) Status
 
-	// History returns what all nodes counted of the tasks of a tenant, or of meter.AllTenants, in at most a second.
+	// History returns what all nodes counted of the tasks of a tenant, or of metrics.AllTenants, in at most a second.
 	History(ctx context.Context, tenant string, p Period) History
 
 	// Cluster says who is there and who holds which shard, as far as it can be found out in two seconds.

@@ -8,17 +8,17 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/actors/sinks"
+	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// Sinks is what the routes of sinks need of the node; *sinks.Sinks is one.
+// Sinks is what the routes of sinks need of the node; *sinkactor.Sinks is one.
 type Sinks interface {
 	Create(ctx context.Context, d sink.Definition) (sink.State, error)
 	Get(ctx context.Context, name string) (sink.State, error)
-	List(ctx context.Context, whose string) ([]sinks.Owned, error)
+	List(ctx context.Context, whose string) ([]sinkactor.Owned, error)
 	Say(ctx context.Context, name string, msg any) (sink.State, error)
 
 	// Waiting returns when the oldest result ended that a sink wants and does not have; zero: it has all.
@@ -42,7 +42,7 @@ func (s *Server) sinkRoutes(api huma.API) {
 	for verb, d := range map[string]struct {
 		msg  any
 		text string
-	}{"pause": {sinks.Pause{}, "Nothing is written until you resume the sink."}, "resume": {sinks.Resume{}, "Continues at the last position, and retries a failed write immediately."}} {
+	}{"pause": {sinkactor.Pause{}, "Nothing is written until you resume the sink."}, "resume": {sinkactor.Resume{}, "Continues at the last position, and retries a failed write immediately."}} {
 		huma.Register(api, huma.Operation{OperationID: verb + "-sink", Method: "POST", Path: "/v1/sinks/{name}/" + verb, Tags: []string{"sinks"},
 			Summary: map[string]string{"pause": "Pause a sink", "resume": "Resume a sink"}[verb], Description: d.text + only, Middlewares: admin, Errors: []int{403, 404, 503}},
 			func(ctx context.Context, in *sinkInput) (*sinkOutput, error) {
@@ -151,7 +151,7 @@ func (s *Server) saySink(ctx context.Context, act string, in *sinkInput, msg any
 }
 
 func (s *Server) deleteSink(ctx context.Context, in *sinkInput) (*struct{}, error) {
-	if _, err := s.sayTo(ctx, "sink.delete", in, sinks.Delete{}); err != nil {
+	if _, err := s.sayTo(ctx, "sink.delete", in, sinkactor.Delete{}); err != nil {
 		return nil, s.problem(ctx, err)
 	}
 	return nil, nil
@@ -159,7 +159,7 @@ func (s *Server) deleteSink(ctx context.Context, in *sinkInput) (*struct{}, erro
 
 func (s *Server) listSinks(ctx context.Context, in *listSinksInput) (*sinksOutput, error) {
 	_, err := onBehalf(ctx, in.Tenant)
-	var all []sinks.Owned
+	var all []sinkactor.Owned
 	if err == nil {
 		all, err = s.sinks.List(ctx, in.Tenant)
 	}

@@ -7,16 +7,16 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feeds"
+	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
-// Sources is what the routes of sources need of the node; *feeds.Feeds is one.
+// Sources is what the routes of sources need of the node; *feedactor.Feeds is one.
 type Sources interface {
 	Create(ctx context.Context, d feed.SourceDefinition) (feed.State, error)
 	Get(ctx context.Context, name string) (feed.State, error)
-	List(ctx context.Context, whose string) ([]feeds.Owned, error)
+	List(ctx context.Context, whose string) ([]feedactor.Owned, error)
 	Say(ctx context.Context, name string, msg any) (feed.State, error)
 }
 
@@ -63,8 +63,8 @@ func (s *Server) sourceRoutes(mux *http.ServeMux, api huma.API) {
 		msg           any
 		summary, text string
 	}{
-		"pause":  {feeds.Pause{}, "Pause a source", "No messages are read until you resume the source."},
-		"resume": {feeds.Resume{}, "Resume a source", "Continues with the first message that was not acknowledged."},
+		"pause":  {feedactor.Pause{}, "Pause a source", "No messages are read until you resume the source."},
+		"resume": {feedactor.Resume{}, "Resume a source", "Continues with the first message that was not acknowledged."},
 	} {
 		huma.Register(api, huma.Operation{OperationID: verb + "-source", Method: "POST", Path: "/v1/sources/{name}/" + verb, Tags: tags,
 			Summary: d.summary, Description: d.text + only, Middlewares: admin, Errors: []int{403, 404, 503}},
@@ -138,7 +138,7 @@ func (s *Server) toldSource(ctx context.Context, act string, in *sourceInput, ms
 }
 
 func (s *Server) deleteSource(ctx context.Context, in *sourceInput) (*struct{}, error) {
-	if _, err := s.toldSource(ctx, "source.delete", in, feeds.Delete{}); err != nil {
+	if _, err := s.toldSource(ctx, "source.delete", in, feedactor.Delete{}); err != nil {
 		return nil, s.problem(ctx, err)
 	}
 	return nil, nil
@@ -146,7 +146,7 @@ func (s *Server) deleteSource(ctx context.Context, in *sourceInput) (*struct{}, 
 
 func (s *Server) listSources(ctx context.Context, in *listSourcesInput) (*sourcesOutput, error) {
 	_, err := onBehalf(ctx, in.Tenant)
-	var all []feeds.Owned
+	var all []feedactor.Owned
 	if err == nil {
 		all, err = s.sources.List(ctx, in.Tenant)
 	}

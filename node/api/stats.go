@@ -6,8 +6,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/open-autoglm/autoglm/actors/input"
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/metrics"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -18,7 +18,7 @@ const (
 	statsPoints = 180              // of an answer at most
 )
 
-// Period is equal steps of time. First and Steps count in meter.HistoryStep.
+// Period is equal steps of time. First and Steps count in metrics.HistoryStep.
 type Period struct {
 	First  int64 // step since 1970 at which it starts
 	Steps  int64 // that make a point
@@ -27,8 +27,8 @@ type Period struct {
 
 // History is what happened to tasks in a Period.
 type History struct {
-	Points  []meter.Point // in any order, several for a time
-	Missing []string      // nodes that did not answer
+	Points  []metrics.Point // in any order, several for a time
+	Missing []string        // nodes that did not answer
 }
 
 type statsInput struct {
@@ -52,8 +52,8 @@ func (s *Server) stats(ctx context.Context, in *statsInput) (*statsOutput, error
 	since := statsFor
 	var err error
 	if in.Since != "" {
-		if since, err = input.Duration(in.Since); err != nil || since <= 0 || since > meter.HistoryFor {
-			return nil, s.problem(ctx, invalid("since", "is %q: use up to %v, like 15m", in.Since, meter.HistoryFor))
+		if since, err = parse.Duration(in.Since); err != nil || since <= 0 || since > metrics.HistoryFor {
+			return nil, s.problem(ctx, invalid("since", "is %q: use up to %v, like 15m", in.Since, metrics.HistoryFor))
 		}
 	}
 	own, all, err := s.listed(ctx, in.Tenant)
@@ -62,7 +62,7 @@ func (s *Server) stats(ctx context.Context, in *statsInput) (*statsOutput, error
 	}
 	name := tenant.From(own)
 	if all {
-		name = meter.AllTenants
+		name = metrics.AllTenants
 	}
 	p := periodOf(time.Now(), since)
 	return &statsOutput{Body: statsOf(p, s.svc.History(ctx, name, p))}, nil
@@ -70,19 +70,19 @@ func (s *Server) stats(ctx context.Context, in *statsInput) (*statsOutput, error
 
 // periodOf is the last steps that have a duration before now, with now in the last of them. Steps start at the same times whenever one asks.
 func periodOf(now time.Time, since time.Duration) Period {
-	steps := int64((since + meter.HistoryStep - 1) / meter.HistoryStep)
+	steps := int64((since + metrics.HistoryStep - 1) / metrics.HistoryStep)
 	p := Period{Steps: (steps + statsPoints - 1) / statsPoints}
 	p.Points = int((steps + p.Steps - 1) / p.Steps)
-	last := meter.StepOf(now) / p.Steps * p.Steps
+	last := metrics.StepOf(now) / p.Steps * p.Steps
 	p.First = last - int64(p.Points-1)*p.Steps
 	return p
 }
 
 // statsOf puts the points of all nodes together.
 func statsOf(p Period, h History) wire.Stats {
-	step := p.Steps * int64(meter.HistoryStep/time.Second)
-	points := make([]meter.Point, p.Points)
-	w := wire.Stats{Step: int(step), Start: time.Unix(p.First*int64(meter.HistoryStep/time.Second), 0).UTC(), Failures: map[string]int{}, Phases: map[string]wire.Latency{}, Missing: append([]string{}, h.Missing...),
+	step := p.Steps * int64(metrics.HistoryStep/time.Second)
+	points := make([]metrics.Point, p.Points)
+	w := wire.Stats{Step: int(step), Start: time.Unix(p.First*int64(metrics.HistoryStep/time.Second), 0).UTC(), Failures: map[string]int{}, Phases: map[string]wire.Latency{}, Missing: append([]string{}, h.Missing...),
 		Submitted: make([]int, p.Points), Completed: make([]int, p.Points), Failed: make([]int, p.Points), Cancelled: make([]int, p.Points),
 		InputTokens: make([]int, p.Points), OutputTokens: make([]int, p.Points), Cost: make([]float64, p.Points)}
 	for i := range h.Points {
@@ -109,7 +109,7 @@ func statsOf(p Period, h History) wire.Stats {
 	return w
 }
 
-func quantile(b meter.Bins, q float64) *float64 {
+func quantile(b metrics.Bins, q float64) *float64 {
 	if s, ok := b.Quantile(q); ok {
 		return &s
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/metrics"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -25,10 +25,10 @@ func TestPeriodOfStats(t *testing.T) {
 
 func TestStatsOfSeveralNodes(t *testing.T) {
 	p := Period{First: 100, Steps: 2, Points: 3}
-	w := statsOf(p, History{Missing: []string{"n3"}, Points: []meter.Point{
-		{At: 100, Submitted: 1, Completed: 2, Input: 10, Output: 3, Cost: 0.5, Phases: [3]meter.Bins{{}, {}, {{Value: 0, Count: 1}}}},
-		{At: 100, Submitted: 4, Failed: 1, Failures: meter.Bins{{Value: int(fault.Timeout), Count: 1}}, Phases: [3]meter.Bins{{}, {}, {{Value: 40, Count: 1}}}},
-		{At: 104, Cancelled: 1, Failed: 1, Failures: meter.Bins{{Value: int(fault.Timeout), Count: 1}}},
+	w := statsOf(p, History{Missing: []string{"n3"}, Points: []metrics.Point{
+		{At: 100, Submitted: 1, Completed: 2, Input: 10, Output: 3, Cost: 0.5, Phases: [3]metrics.Bins{{}, {}, {{Value: 0, Count: 1}}}},
+		{At: 100, Submitted: 4, Failed: 1, Failures: metrics.Bins{{Value: int(fault.Timeout), Count: 1}}, Phases: [3]metrics.Bins{{}, {}, {{Value: 40, Count: 1}}}},
+		{At: 104, Cancelled: 1, Failed: 1, Failures: metrics.Bins{{Value: int(fault.Timeout), Count: 1}}},
 		{At: 106, Completed: 9}, {At: 98, Completed: 9}, // of clocks that differ
 	}})
 	low, high := *w.Phases["total"].P50[0], *w.Phases["total"].P95[0]

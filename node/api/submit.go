@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/ndjson"
@@ -65,7 +65,7 @@ func (s *Server) submitJSON(w http.ResponseWriter, r *http.Request) {
 	spec, err := task.ReadSpec(body)
 	if err != nil {
 		p := inputProblem(err)
-		if no, ok := errors.AsType[*input.NoJSON](err); ok && no.More {
+		if no, ok := errors.AsType[*parse.NoJSON](err); ok && no.More {
 			p = p.With("", "send one task per line with Content-Type application/x-ndjson, or one JSON array")
 		}
 		s.refuse(w, r, p)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -33,7 +33,7 @@ func (s *Server) get(ctx context.Context, in *getInput) (*taskOutput, error) {
 	var wait time.Duration
 	if in.Wait != "" {
 		var err error
-		if wait, err = input.Duration(in.Wait); err != nil || wait < 0 || wait > s.limits().WaitMax {
+		if wait, err = parse.Duration(in.Wait); err != nil || wait < 0 || wait > s.limits().WaitMax {
 			return nil, s.problem(ctx, invalid("wait", "is %q: use 0s to %v", in.Wait, s.limits().WaitMax))
 		}
 	}
@@ -162,10 +162,10 @@ func momentOf(field, text string, now time.Time) (at time.Time, err error) {
 	if text == "" {
 		return at, nil
 	}
-	if ago, err := input.Duration(text); err == nil && ago >= 0 {
+	if ago, err := parse.Duration(text); err == nil && ago >= 0 {
 		return now.Add(-ago), nil
 	}
-	if at, err = input.Moment(text); err != nil {
+	if at, err = parse.Moment(text); err != nil {
 		return at, invalid(field, "is %q: %v, or a duration like 24h", text, err)
 	}
 	return at, nil
@@ -186,7 +186,7 @@ func (w *Within) duration() (time.Duration, error) {
 	if w.Within == "" {
 		return 0, nil
 	}
-	d, err := input.Duration(w.Within)
+	d, err := parse.Duration(w.Within)
 	if err != nil || d < withinMin || d > withinMax {
 		return 0, invalid("within", "is %q: use %v to %v", w.Within, withinMin, withinMax)
 	}

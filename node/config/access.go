@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -71,7 +71,7 @@ func (c *Config) Root() (r apikey.Root, err error) {
 		if err != nil {
 			return r, fault.New(fault.Invalid, "config", "access.admin_key_file", "%w", err).WithRemedy("name a file with a key or its hash that this user can read")
 		}
-		text = string(input.Text(b))
+		text = string(parse.Text(b))
 	case text == "" && c.Cluster.Identity != "":
 		from = c.Cluster.Identity
 		if text, err = pki.AdminHash(from); err != nil {

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch"
 	"github.com/open-autoglm/autoglm/actors/file"
-	"github.com/open-autoglm/autoglm/actors/meter"
+	"github.com/open-autoglm/autoglm/actors/metrics"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/node/registry"
@@ -354,7 +354,7 @@ func Default() Config {
 		Files:   FilesConfig{StaleAfter: file.DefaultStaleAfter},
 		Bulk:    BulkConfig{Window: 8192, DriversMax: 64},
 		Store:   StoreConfig{InFlightCount: 1024, InFlightBytes: 64 << 20, MemTable: 16 << 20, BlockCache: 16 << 20, OpenTimeout: 30 * time.Second},
-		Metrics: MetricsConfig{TenantsMax: meter.TenantsMax},
+		Metrics: MetricsConfig{TenantsMax: metrics.TenantsMax},
 		Log:     LogConfig{Level: "info", Format: "text"},
 	}
 }

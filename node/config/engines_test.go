@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -181,7 +181,7 @@ func TestParamsKeepTheirTypes(t *testing.T) {
   - {url: 'http://g:1', params: *p}`), nil, nil)
 	require.NoError(t, err)
 	want := map[string]json.RawMessage{"top_k": []byte(`20`), "tier": []byte(`"20"`), "a": []byte(`{"c":[true,1.5,null]}`)}
-	require.Equal(t, infer.Defaults{MaxTokens: 99, ReasoningEffort: "none", Params: want}, c.Engines[0].Defaults())
+	require.Equal(t, engine.Defaults{MaxTokens: 99, ReasoningEffort: "none", Params: want}, c.Engines[0].Defaults())
 	require.Equal(t, want, c.Engines[1].Params)
 
 	var printed strings.Builder

@@ -18,7 +18,7 @@ import (
 	"github.com/knadh/koanf/v2"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/node/registry"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -81,7 +81,7 @@ func loadFile(k *koanf.Koanf, path string) error {
 	if err != nil {
 		return bad("cannot be read: %w", err)
 	}
-	docs, err := input.Documents(b)
+	docs, err := parse.Documents(b)
 	if err != nil {
 		return bad("cannot be read: %s", err)
 	}
@@ -96,11 +96,11 @@ func loadFile(k *koanf.Koanf, path string) error {
 	}
 	t := reflect.TypeFor[Config]()
 	paramsToJSON(docs[0])
-	input.Nest(docs[0], t, "koanf")
-	input.Texts(docs[0], t, "koanf")
+	parse.Nest(docs[0], t, "koanf")
+	parse.Texts(docs[0], t, "koanf")
 	var all map[string]any
 	if err := docs[0].Decode(&all); err != nil {
-		return bad("cannot be read: %s", input.YAMLWords(err))
+		return bad("cannot be read: %s", parse.YAMLWords(err))
 	}
 	dropEmpty("", all)
 	return k.Load(settings(all), nil)
@@ -186,22 +186,22 @@ func decodeEngine(from, to reflect.Type, v any) (any, error) {
 
 var textReader = reflect.TypeFor[encoding.TextUnmarshaler]()
 
-// decodeValue reads numbers, durations and truths as package input does. An empty number is left to the decoder, which takes it for 0.
+// decodeValue reads numbers, durations and truths as package parse does. An empty number is left to the decoder, which takes it for 0.
 func decodeValue(_, to reflect.Type, v any) (out any, err error) {
 	text, ok := v.(string)
 	kind := to.Kind()
 	switch {
 	case to == reflect.TypeFor[time.Duration]():
 		text = fmt.Sprint(v)
-		out, err = input.Duration(text)
+		out, err = parse.Duration(text)
 	case !ok || text == "":
 		return v, nil
 	case reflect.PointerTo(to).Implements(textReader):
 		out = reflect.New(to).Interface()
 		err = out.(encoding.TextUnmarshaler).UnmarshalText([]byte(text))
 	case kind >= reflect.Int && kind <= reflect.Uint64:
-		out, err = input.Integer(text)
-		if size, e := input.Size(text); err != nil && e == nil { // of a limit in bytes, or 100k tokens
+		out, err = parse.Integer(text)
+		if size, e := parse.Size(text); err != nil && e == nil { // of a limit in bytes, or 100k tokens
 			out, err = size, nil
 		}
 	case kind == reflect.Float64:
@@ -209,7 +209,7 @@ func decodeValue(_, to reflect.Type, v any) (out any, err error) {
 			err = errors.New("use a number")
 		}
 	case kind == reflect.Bool:
-		out, err = input.Bool(text)
+		out, err = parse.Bool(text)
 	default:
 		return v, nil
 	}
@@ -243,18 +243,18 @@ func splitList(from, to reflect.Type, v any) (any, error) {
 // engineList reads a YAML list as a file has it under engines.
 func engineList(text string) (any, error) {
 	var all map[string]any
-	docs, err := input.Documents([]byte("engines:\n  " + strings.ReplaceAll(text, "\n", "\n  ")))
+	docs, err := parse.Documents([]byte("engines:\n  " + strings.ReplaceAll(text, "\n", "\n  ")))
 	if err == nil && len(docs) != 1 {
 		err = errors.New("more than one document")
 	}
 	if err == nil {
 		paramsToJSON(docs[0])
-		input.Nest(docs[0], reflect.TypeFor[Config](), "koanf")
-		input.Texts(docs[0], reflect.TypeFor[Config](), "koanf")
+		parse.Nest(docs[0], reflect.TypeFor[Config](), "koanf")
+		parse.Texts(docs[0], reflect.TypeFor[Config](), "koanf")
 		err = docs[0].Decode(&all)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %s", input.YAMLWords(err))
+		return nil, fmt.Errorf("cannot be read: %s", parse.YAMLWords(err))
 	}
 	return all["engines"], nil
 }
@@ -272,7 +272,7 @@ func didYouMean(key string) string {
 		}
 	}
 	if best == "" {
-		best = input.Nearest(key, names)
+		best = parse.Nearest(key, names)
 	}
 	if best == "" {
 		return ""

@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// The params of an engine are JSON values, while input.Texts reads every YAML scalar as text. To keep
+// The params of an engine are JSON values, while parse.Texts reads every YAML scalar as text. To keep
 // their types, paramsToJSON replaces the mapping by its JSON text, and decodeParams reads that text.
 
 // paramsToJSON replaces the value of each key params below n.

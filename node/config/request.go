@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -56,16 +56,16 @@ func (e *EngineConfig) RequestHeaders() map[string]string {
 }
 
 // Defaults are the engine's parameters for tasks that do not set them.
-func (e *EngineConfig) Defaults() infer.Defaults {
-	return infer.Defaults{MaxTokens: e.MaxTokens, ReasoningEffort: e.ReasoningEffort, Params: e.Params}
+func (e *EngineConfig) Defaults() engine.Defaults {
+	return engine.Defaults{MaxTokens: e.MaxTokens, ReasoningEffort: e.ReasoningEffort, Params: e.Params}
 }
 
 func (e *EngineConfig) checkParams(w *wrong, prefix string) {
 	if f, invalid := errors.AsType[*fault.Error](e.Defaults().Check()); invalid {
 		w.add(fault.New(fault.Invalid, "config", prefix+f.Key, "%w", f.Err).WithRemedy("%s", f.Remedy))
 	}
-	_, err := infer.ParseTemperature(e.Temperature)
+	_, err := engine.ParseTemperature(e.Temperature)
 	w.when(err != nil, prefix+"temperature", fmt.Sprintf("%q", e.Temperature), "%s", fault.RemedyOf(err))
-	w.when(!slices.Contains([]string{"", infer.MaxTokens, infer.MaxCompletionTokens}, e.MaxTokensField), prefix+"max_tokens_field", fmt.Sprintf("%q", e.MaxTokensField), "use %s or %s", infer.MaxTokens, infer.MaxCompletionTokens)
+	w.when(!slices.Contains([]string{"", engine.MaxTokens, engine.MaxCompletionTokens}, e.MaxTokensField), prefix+"max_tokens_field", fmt.Sprintf("%q", e.MaxTokensField), "use %s or %s", engine.MaxTokens, engine.MaxCompletionTokens)
 	w.when(e.URL == EngineEcho && e.Temperature+e.MaxTokensField != "", prefix+"temperature", "set, or max_tokens_field, but the engine is echo", "remove both: the echo engine does not use them")
 }

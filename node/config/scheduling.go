@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch/fair"
-	"github.com/open-autoglm/autoglm/actors/dispatch/hedge"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/fair"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch/hedge"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 

@@ -3,10 +3,10 @@ package config
 import (
 	"strconv"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 )
 
-// Size is a number of bytes, written as "512MiB", "64KiB", "1GB" or a plain number: see input.Size.
+// Size is a number of bytes, written as "512MiB", "64KiB", "1GB" or a plain number: see parse.Size.
 type Size uint64
 
 // String writes the largest binary unit that divides s.
@@ -24,7 +24,7 @@ func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 // UnmarshalText reads a number with a unit or without one.
 func (s *Size) UnmarshalText(b []byte) error {
-	n, err := input.Size(string(b))
+	n, err := parse.Size(string(b))
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 )
 
 var (
@@ -67,5 +67,5 @@ func nearestField(key string) string {
 	if i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, key) }); i >= 0 {
 		return names[i]
 	}
-	return input.Nearest(key, names)
+	return parse.Nearest(key, names)
 }

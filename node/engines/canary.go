@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/dispatch"
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -92,9 +92,9 @@ func (t *Table) modelsOf(m *instance) (all []string) {
 
 // nobodyServes is which of some models, task.AnyModel among them, no engine of this node serves but some.
 func (t *Table) nobodyServes(models []string, but ...string) (lost []string) {
-	all := slices.DeleteFunc(t.sys.Engines(), func(s infer.EngineState) bool { return slices.Contains(but, s.Name) })
+	all := slices.DeleteFunc(t.sys.Engines(), func(s engine.EngineState) bool { return slices.Contains(but, s.Name) })
 	for _, m := range models {
-		if m != "*" && !slices.ContainsFunc(all, func(s infer.EngineState) bool { return taskservice.ServingOf(s).Takes(m) }) {
+		if m != "*" && !slices.ContainsFunc(all, func(s engine.EngineState) bool { return taskservice.ServingOf(s).Takes(m) }) {
 			lost = append(lost, m)
 		}
 	}

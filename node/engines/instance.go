@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/node/config"
@@ -55,7 +55,7 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 		return nil, err
 	}
 	m = &instance{hubName: model.hubName}
-	var es []infer.Engine
+	var es []engine.Engine
 	limit, endpoints, behind := c.Concurrency, c.Endpoints, false
 	switch c.URL {
 	case config.EngineEmbedded:
@@ -65,7 +65,7 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 		}
 		es = m.pool.Engines()
 		limit = cmp.Or(limit, slots)
-		endpoints = orAll(endpoints, infer.EchoEndpoints()) // glm-worker serves the same
+		endpoints = orAll(endpoints, engine.EchoEndpoints()) // glm-worker serves the same
 	case config.EngineCommand:
 		limit = cmp.Or(limit, cmp.Or(c.Slots, concurrencyDefault))
 		endpoints = orAll(endpoints, task.Endpoints())
@@ -74,18 +74,18 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 		}
 		es = m.pool.Engines()
 	case config.EngineEcho:
-		es = []infer.Engine{infer.NewEcho(infer.EchoOptions{Name: name, Models: c.Models, Directives: true})}
+		es = []engine.Engine{engine.NewEcho(engine.EchoOptions{Name: name, Models: c.Models, Directives: true})}
 		limit = cmp.Or(limit, echoConcurrency)
-		endpoints = orAll(endpoints, infer.EchoEndpoints())
+		endpoints = orAll(endpoints, engine.EchoEndpoints())
 	default:
 		limit = cmp.Or(limit, concurrencyDefault)
 		endpoints = orAll(endpoints, task.Endpoints())
-		h, err := infer.NewHTTP(infer.HTTPOptions{Name: name, URL: c.URL, APIKey: os.Getenv(c.APIKeyEnv), Models: c.Models, Timeout: c.Timeout, Concurrency: limit,
+		h, err := engine.NewHTTP(engine.HTTPOptions{Name: name, URL: c.URL, APIKey: os.Getenv(c.APIKeyEnv), Models: c.Models, Timeout: c.Timeout, Concurrency: limit,
 			Headers: c.RequestHeaders(), Temperature: c.Temperature, MaxTokensField: c.MaxTokensField, Defaults: c.Defaults(), Log: t.o.Log})
 		if err != nil {
 			return nil, err
 		}
-		es, behind = []infer.Engine{h}, true
+		es, behind = []engine.Engine{h}, true
 	}
 	named := !c.TakesUnnamed()
 	if m.embedding {
@@ -97,12 +97,12 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 	if model.hubName != "" && model.hubName != model.id && !slices.Contains(aliases, model.hubName) {
 		aliases = append(aliases, model.hubName)
 	}
-	var price infer.Price
+	var price engine.Price
 	if c.Cost != nil {
-		price = infer.Price{Input: c.Cost.Input, Output: c.Cost.Output}
+		price = engine.Price{Input: c.Cost.Input, Output: c.Cost.Output}
 	}
 	for _, e := range es {
-		m.engines = append(m.engines, actors.Engine{Engine: infer.WithAliases(e, aliases), Endpoints: endpoints, Named: named, Price: price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
+		m.engines = append(m.engines, actors.Engine{Engine: engine.WithAliases(e, aliases), Endpoints: endpoints, Named: named, Price: price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
 	}
 	return m, nil
 }

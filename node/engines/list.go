@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
@@ -235,7 +235,7 @@ func (t *Table) nodeNames() []string {
 }
 
 // engineStatus shows an inference actor's state as the API does.
-func engineStatus(e infer.EngineState, child process.Status) api.EngineStatus {
+func engineStatus(e engine.EngineState, child process.Status) api.EngineStatus {
 	mean := 0.0
 	if e.Answered > 0 {
 		mean = e.Took.Seconds() / float64(e.Answered)

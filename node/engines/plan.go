@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/process"
-	"github.com/open-autoglm/autoglm/actors/process/gguf"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
+	"github.com/open-autoglm/autoglm/actors/engine/process/gguf"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

@@ -5,9 +5,9 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/open-autoglm/autoglm/actors/backoff"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
+	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
 	"github.com/open-autoglm/autoglm/node/config"
 )
 
@@ -40,14 +40,14 @@ func (t *Table) makeEmbedded(ctx context.Context, m *instance, c *config.EngineC
 const smallWeightsMax = 3e9
 
 // schemaPromptFor chooses where a model on processors is told the schema of its answer.
-func schemaPromptFor(weights int64) infer.SchemaPrompt {
+func schemaPromptFor(weights int64) engine.SchemaPrompt {
 	switch {
 	case process.Tiny(weights): // Such a model knows only the prompts that it was trained on.
-		return infer.SchemaOmitted
+		return engine.SchemaOmitted
 	case weights <= smallWeightsMax:
-		return infer.SchemaAfterPrompt
+		return engine.SchemaAfterPrompt
 	}
-	return infer.SchemaInSystem
+	return engine.SchemaInSystem
 }
 
 // makeCommand makes the pool of a preset or a command. limit is the engine's concurrency.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/node/hub"
@@ -15,10 +15,10 @@ import (
 
 // source is the model that the processes of an engine load.
 type source struct {
-	path    string      // a file; for a command also a folder or a name that the server resolves
-	id      string      // the name that the model is served under; empty: the pool derives it
-	hubName string      // OWNER/REPO[:QUANT], if the model comes from a hub
-	scope   infer.Scope // of the shipped model; otherwise nil
+	path    string       // a file; for a command also a folder or a name that the server resolves
+	id      string       // the name that the model is served under; empty: the pool derives it
+	hubName string       // OWNER/REPO[:QUANT], if the model comes from a hub
+	scope   engine.Scope // of the shipped model; otherwise nil
 }
 
 const (

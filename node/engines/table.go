@@ -2,7 +2,7 @@
 //
 //	New ─► Open: those of the configuration, and of engines.json ─► Start ─► load, swap, canary, promote, rollback, unload ─► Stop
 //
-// A request for another node goes there by Op. Left to others: which settings are valid (node/config), processes (actors/process), and which task an
+// A request for another node goes there by Op. Left to others: which settings are valid (node/config), processes (actors/engine/process), and which task an
 // engine gets (actors).
 package engines
 
@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors"
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -69,7 +69,7 @@ type Options struct {
 type Model struct {
 	Name  string
 	GGUF  []byte
-	Scope infer.Scope // nil: every prompt suits the model
+	Scope engine.Scope // nil: every prompt suits the model
 }
 
 // entry is one engine of the table.
@@ -283,7 +283,7 @@ func (t *Table) comeUp(ctx context.Context, e *entry, cfg *config.EngineConfig, 
 // probe asks each of its engines one thing, as a task would.
 func (m *instance) probe(ctx context.Context) error {
 	for _, e := range m.engines {
-		if err := infer.Try(ctx, e.Engine, e.Endpoints); err != nil {
+		if err := engine.Try(ctx, e.Engine, e.Endpoints); err != nil {
 			return fmt.Errorf("the engine did not answer a test request: %w", err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

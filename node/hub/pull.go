@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/process/gguf"
+	"github.com/open-autoglm/autoglm/actors/engine/process/gguf"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

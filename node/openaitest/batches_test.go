@@ -14,8 +14,8 @@ import (
 	"github.com/openai/openai-go/v3/option"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
-	"github.com/open-autoglm/autoglm/actors/callback"
+	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
 	"github.com/open-autoglm/autoglm/node"
 )
 
@@ -278,7 +278,7 @@ func TestTheRestOfBatches(t *testing.T) {
 
 	// A batch of tasks in several steps.
 	steps := `{"custom_id":"a","method":"POST","url":"/v1/tasks","body":{"prompt":"one","steps":["two"]}}` + "\n"
-	b, err = c.Batches.New(ctx, openai.BatchNewParams{InputFileID: putFile(t, c, steps), Endpoint: batches.EndpointTasks, CompletionWindow: "24h"})
+	b, err = c.Batches.New(ctx, openai.BatchNewParams{InputFileID: putFile(t, c, steps), Endpoint: batch.EndpointTasks, CompletionWindow: "24h"})
 	require.NoError(t, err)
 	b = poll(t, c, b.ID, is("completed"))
 	res, err := c.Files.Content(ctx, b.OutputFileID)
@@ -289,7 +289,7 @@ func TestTheRestOfBatches(t *testing.T) {
 	require.Contains(t, string(text), `"text":"two"`)
 	require.Contains(t, string(text), `{"text":"one"`)
 
-	taken := map[string]string{"task_id": batches.LineID(b.ID, 7), "prompt": "x"}
+	taken := map[string]string{"task_id": batch.LineID(b.ID, 7), "prompt": "x"}
 	require.Equal(t, 422, call(t, n, "POST", "/v1/tasks", taken, nil).StatusCode, "ids of lines are the batch's")
 }
 

@@ -2,5 +2,5 @@
 //
 // That client takes 3 GB of memory and a minute to compile, so it is imported only here and in
 // cmd/autoglm/internal/openaitest, and the Makefile (OFFICIAL) compiles it once: these tests run without the race
-// detector. What they reach runs with it in the tests of node, node/api/openai, actors/batches and actors/file.
+// detector. What they reach runs with it in the tests of node, node/api/openai, actors/batch and actors/file.
 package openaitest

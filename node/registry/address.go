@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -113,7 +113,7 @@ func (a Address) checkOptions(s string, known []string) error {
 			return invalid(s, "has the option %s without exactly one value", name)
 		}
 	}
-	if _, err := input.Bool(a.option("tls")); a.option("tls") != "" && err != nil {
+	if _, err := parse.Bool(a.option("tls")); a.option("tls") != "" && err != nil {
 		return invalid(s, "has the option tls=%s", a.option("tls")).WithRemedy("use tls=true or tls=false")
 	}
 	if (a.option("cert_file") == "") != (a.option("key_file") == "") {
@@ -175,7 +175,7 @@ func (a Address) secret(name string) (string, error) {
 		return "", invalid(a.String(), "needs the environment variable %s, which is empty", env).WithRemedy("set it for this process")
 	case file != "":
 		b, err := os.ReadFile(file)
-		text := strings.TrimSpace(string(input.Text(b)))
+		text := strings.TrimSpace(string(parse.Text(b)))
 		if err == nil && (text == "" || len(text) > secretSize) {
 			err = fmt.Errorf("it has %d bytes", len(text))
 		}

@@ -11,5 +11,5 @@
 // costs a failed connection. An entry ends by itself when its node does not renew it for Lifetime.
 //
 // Left to others: when to look for nodes (cluster/members), what a node says of itself (package node), and what becomes of values
-// (actors/settings).
+// (actors/admin/settings).
 package registry

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -118,7 +118,7 @@ func serversOf(all []Instance) (urls []string) {
 
 // tls returns the settings for connections to the servers of a; nil: without TLS.
 func (a Address) tls() (*tls.Config, error) {
-	on, _ := input.Bool(a.option("tls")) // Parse has checked it
+	on, _ := parse.Bool(a.option("tls")) // Parse has checked it
 	ca, cert := a.option("ca_file"), a.option("cert_file")
 	if !on && ca == "" && cert == "" {
 		return nil, nil

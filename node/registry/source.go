@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/backoff"
+	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

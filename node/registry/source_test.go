@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/open-autoglm/autoglm/actors/backoff"
+	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
 	"github.com/open-autoglm/autoglm/node/registry/registrytest"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

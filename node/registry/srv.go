@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -43,7 +43,7 @@ func (s *srv) Instances(ctx context.Context) ([]Instance, error) {
 		return nil, unavailable("registry.instances", s.a, err)
 	}
 	scheme := "https://"
-	if on, err := input.Bool(s.a.option("tls")); err == nil && !on {
+	if on, err := parse.Bool(s.a.option("tls")); err == nil && !on {
 		scheme = "http://"
 	}
 	all := make([]Instance, 0, len(records))

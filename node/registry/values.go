@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -29,7 +29,7 @@ func valuesOf(entries map[string]string) (map[string]string, error) {
 		if strings.HasPrefix(path.Base(name), "_") {
 			continue
 		}
-		text := string(input.Text([]byte(entries[name])))
+		text := string(parse.Text([]byte(entries[name])))
 		of := map[string]string{strings.ReplaceAll(name, "/", "."): strings.TrimRight(text, "\r\n")}
 		if name == "" || slices.Contains(documents, path.Ext(name)) {
 			var err error
@@ -49,7 +49,7 @@ func valuesOf(entries map[string]string) (map[string]string, error) {
 
 // document reads YAML as in the file of a node, or lines with KEY=VALUE.
 func document(text string) (map[string]string, error) {
-	docs, err := input.Documents([]byte(text))
+	docs, err := parse.Documents([]byte(text))
 	if err == nil {
 		docs = slices.DeleteFunc(docs, func(d *yaml.Node) bool { return d.Content[0].Tag == "!!null" })
 	}

@@ -5,7 +5,7 @@
 // reads only the Kind:
 //
 //	Kind ──► HTTP status            (node/api)
-//	     ──► retry, and how slowly  (actors/task, actors/callback)
+//	     ──► retry, and how slowly  (actors/task, actors/pipeline/callback)
 //	     ──► restart, stop, escalate (actors/supervise)
 //
 // A sentinel error is for one caller's if; a Kind is for policy.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
-	"github.com/open-autoglm/autoglm/actors/credentials"
+	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 )
 
 // Server is a broker that requires Password. Its methods fail the test after an error.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
-	"github.com/open-autoglm/autoglm/actors/credentials"
+	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

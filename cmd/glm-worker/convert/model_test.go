@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/open-autoglm/autoglm/actors/process/gguf"
+	"github.com/open-autoglm/autoglm/actors/engine/process/gguf"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/schema/ecma"
+	"github.com/open-autoglm/autoglm/actors/format/jsonschema/ecma"
 )
 
 func validator(t testing.TB, schema string) *jsonschema.Schema {

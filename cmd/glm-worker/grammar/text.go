@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unicode"
 
-	"github.com/open-autoglm/autoglm/actors/schema/ecma"
+	"github.com/open-autoglm/autoglm/actors/format/jsonschema/ecma"
 )
 
 // lengthMax is the most that minLength and maxLength may say; llama.cpp refuses more repetitions.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/process/gguf"
+	"github.com/open-autoglm/autoglm/actors/engine/process/gguf"
 )
 
 func output(t *testing.T, name string, args ...string) string {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/process/gguf/gguftest"
+	"github.com/open-autoglm/autoglm/actors/engine/process/gguf/gguftest"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
 	"github.com/open-autoglm/autoglm/cluster/clustertest"
 	"github.com/open-autoglm/autoglm/node/api/actorclient"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"io"
 
-	"github.com/open-autoglm/autoglm/actors/table"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 )
 
 // Reader cuts a stream into lines.
-type Reader struct{ in *table.Lines }
+type Reader struct{ in *textio.Lines }
 
 // Line is one line of a stream with something on it.
 type Line struct {
@@ -21,10 +21,10 @@ type Line struct {
 }
 
 // TrimBOM returns b without a byte order mark.
-func TrimBOM(b []byte) []byte { return table.TrimMark(b) }
+func TrimBOM(b []byte) []byte { return textio.TrimMark(b) }
 
 // NewReader reads lines of at most max bytes from r.
-func NewReader(r io.Reader, max int) *Reader { return &Reader{table.NewLines(r, max)} }
+func NewReader(r io.Reader, max int) *Reader { return &Reader{textio.NewLines(r, max)} }
 
 // Next returns the next line that is not blank: without its end (LF or CRLF), the last
 // one with or without a newline, and without a byte order mark. A line over
@@ -34,7 +34,7 @@ func (l *Reader) Next() (Line, error) {
 	for {
 		text, err := l.in.Next()
 		switch {
-		case errors.Is(err, table.ErrLong):
+		case errors.Is(err, textio.ErrLong):
 			return Line{Number: l.in.Number(), TooLong: true}, nil
 		case err != nil:
 			return Line{}, err

@@ -11,23 +11,23 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// Batches is what the routes of batches need of the node: a *batches.Batches.
+// Batches is what the routes of batches need of the node: a *batch.Batches.
 type Batches interface {
-	Create(ctx context.Context, id string, h *batches.Header) (batches.State, error)
-	Get(ctx context.Context, id string) (batches.State, error)
-	List(ctx context.Context, after string, limit int) (page []batches.Item, more bool, err error)
-	Say(ctx context.Context, id string, msg any) (batches.State, error)
-	Retry(ctx context.Context, id, of string, again batches.Again) (batches.State, error)
+	Create(ctx context.Context, id string, h *batch.Header) (batch.State, error)
+	Get(ctx context.Context, id string) (batch.State, error)
+	List(ctx context.Context, after string, limit int) (page []batch.Item, more bool, err error)
+	Say(ctx context.Context, id string, msg any) (batch.State, error)
+	Retry(ctx context.Context, id, of string, again batch.Again) (batch.State, error)
 	Used(ctx context.Context, file string) (batch string, err error) // by one that has not ended
 
-	Preview(ctx context.Context, file string, rows int, sheet, encoding string) (*batches.Preview, error)
-	Content(ctx context.Context, id, format string) (*batches.Content, error)
+	Preview(ctx context.Context, file string, rows int, sheet, encoding string) (*batch.Preview, error)
+	Content(ctx context.Context, id, format string) (*batch.Content, error)
 }
 
 const (
@@ -39,9 +39,9 @@ func (s *server) batchRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /v1/batches", s.createBatch)
 	mux.HandleFunc("GET /v1/batches", s.listBatches)
 	mux.HandleFunc("GET /v1/batches/{id}", s.getBatch)
-	mux.HandleFunc("POST /v1/batches/{id}/cancel", s.sayToBatch(batches.Cancel{}))
-	mux.HandleFunc("POST /v1/batches/{id}/pause", s.sayToBatch(batches.Pause{On: true}))
-	mux.HandleFunc("POST /v1/batches/{id}/resume", s.sayToBatch(batches.Pause{}))
+	mux.HandleFunc("POST /v1/batches/{id}/cancel", s.sayToBatch(batch.Cancel{}))
+	mux.HandleFunc("POST /v1/batches/{id}/pause", s.sayToBatch(batch.Pause{On: true}))
+	mux.HandleFunc("POST /v1/batches/{id}/resume", s.sayToBatch(batch.Pause{}))
 	mux.HandleFunc("POST /v1/batches/{id}/priority", s.prioritizeBatch)
 	mux.HandleFunc("POST /v1/batches/{id}/retry", s.retryBatch)
 	mux.HandleFunc("GET /v1/batches/{id}/content", s.batchContent)
@@ -58,7 +58,7 @@ type batchRequest struct {
 	MixedModels   bool              `json:"mixed_models" required:"false" doc:"Allow lines with different models."`
 	CallbackURL   string            `json:"callback_url" required:"false" doc:"URL that is notified when the batch has ended."`
 	Priority      *task.Priority    `json:"priority" required:"false" minimum:"0" maximum:"9" doc:"Priority of its lines: 0 runs first, 9 last; high is 2, normal 5, low 8."`
-	Table         *batches.Table    `json:"table" required:"false" doc:"Questions about the rows of the input file, which is a table. GET /v1/batches/{id}/content returns it with the answers."`
+	Table         *batch.Table      `json:"table" required:"false" doc:"Questions about the rows of the input file, which is a table. GET /v1/batches/{id}/content returns it with the answers."`
 	DeleteInput   *bool             `json:"auto_delete_input_file" required:"false" doc:"Delete the input file when all lines have completed, as Z.ai's API does."`
 }
 
@@ -67,11 +67,11 @@ type expiresAfter struct {
 	Seconds int64  `json:"seconds"`
 }
 
-func (q *batchRequest) header() (*batches.Header, error) {
+func (q *batchRequest) header() (*batch.Header, error) {
 	if q.Window == "" && q.fromZai() {
-		q.Window = batches.DefaultWindow
+		q.Window = batch.DefaultWindow
 	}
-	h := &batches.Header{InputFile: q.InputFileID, Endpoint: batches.CanonicalEndpoint(q.Endpoint), Window: string(q.Window),
+	h := &batch.Header{InputFile: q.InputFileID, Endpoint: batch.CanonicalEndpoint(q.Endpoint), Window: string(q.Window),
 		Metadata: q.Metadata, MixedModels: q.MixedModels, CallbackURL: q.CallbackURL, Priority: q.Priority, Table: q.Table,
 		DeleteInput: q.DeleteInput != nil && *q.DeleteInput}
 	for _, f := range []struct{ name, value string }{{"input_file_id", q.InputFileID}, {"endpoint", q.Endpoint}, {"completion_window", h.Window}} {
@@ -121,7 +121,7 @@ type batchObject struct {
 	MixedModels bool           `json:"mixed_models,omitempty"`
 	CallbackURL string         `json:"callback_url,omitempty"`
 	RetryOf     string         `json:"retry_of,omitempty"`
-	Table       *batches.Table `json:"table,omitempty"`
+	Table       *batch.Table   `json:"table,omitempty"`
 	Warnings    uint64         `json:"warnings,omitempty" doc:"Number of completed lines whose answer has a warning, for example because it was cut off."`
 }
 
@@ -156,7 +156,7 @@ type batchUsage struct {
 	Cost        float64 `json:"cost,omitempty"`
 }
 
-func batchOf(id string, s batches.State) batchObject {
+func batchOf(id string, s batch.State) batchObject {
 	h := s.Header
 	o := batchObject{ID: id, Object: "batch", Endpoint: h.Endpoint, Model: some(s.Model), InputFileID: tenant.Bare(h.Input()), Window: h.Window, Status: s.Phase.Status(),
 		CreatedAt: s.CreatedAt.Unix(), InProgressAt: unix(s.InProgressAt), ExpiresAt: unix(s.ExpiresAt), Metadata: h.Metadata,
@@ -165,20 +165,20 @@ func batchOf(id string, s batches.State) batchObject {
 		o.FinalizingAt = unix(s.StoppedAt)
 	}
 	switch s.Phase {
-	case batches.Completed:
+	case batch.Completed:
 		o.CompletedAt = unix(s.EndedAt)
-	case batches.Failed:
+	case batch.Failed:
 		o.FailedAt = unix(s.EndedAt)
-	case batches.Expired:
+	case batch.Expired:
 		o.ExpiredAt = unix(s.EndedAt)
-	case batches.Cancelled:
+	case batch.Cancelled:
 		o.CancelledAt = unix(s.EndedAt)
 	}
-	if s.Bytes(batches.PartOutput) > 0 {
-		o.OutputFileID = some(batches.FileID(id, batches.PartOutput))
+	if s.Bytes(batch.PartOutput) > 0 {
+		o.OutputFileID = some(batch.FileID(id, batch.PartOutput))
 	}
-	if s.Bytes(batches.PartErrors) > 0 {
-		o.ErrorFileID = some(batches.FileID(id, batches.PartErrors))
+	if s.Bytes(batch.PartErrors) > 0 {
+		o.ErrorFileID = some(batch.FileID(id, batch.PartErrors))
 	}
 	o.Counts.Total, o.Counts.Completed, o.Counts.Failed = s.Counts()
 	o.Usage.InputTokens, o.Usage.OutputTokens, o.Usage.TotalTokens = s.PromptTokens, s.OutputTokens, s.PromptTokens+s.OutputTokens
@@ -210,11 +210,11 @@ func (s *server) createBatch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = s.batchBody(w, r, &q)
 	}
-	var h *batches.Header
+	var h *batch.Header
 	if err == nil {
 		h, err = q.header()
 	}
-	s.answerBatch(w, r, id, err, func() (batches.State, error) {
+	s.answerBatch(w, r, id, err, func() (batch.State, error) {
 		st, err := s.Batches.Create(r.Context(), id, h)
 		if fault.KindOf(err) == fault.NotFound {
 			err = NotFound("input_file_id", "%s", fault.Sentence(err))
@@ -229,9 +229,9 @@ func newBatchID(r *http.Request) (string, error) {
 	case err != nil:
 		return "", err
 	case key == "":
-		return batches.NewID(), nil
+		return batch.NewID(), nil
 	default:
-		return batches.IDOf(r.URL.Path + " " + key), nil
+		return batch.IDOf(r.URL.Path + " " + key), nil
 	}
 }
 
@@ -245,8 +245,8 @@ func idempotencyKey(r *http.Request) (string, error) {
 }
 
 // answerBatch answers with what f returns, unless something is wrong already.
-func (s *server) answerBatch(w http.ResponseWriter, r *http.Request, id string, err error, f func() (batches.State, error)) {
-	var st batches.State
+func (s *server) answerBatch(w http.ResponseWriter, r *http.Request, id string, err error, f func() (batch.State, error)) {
+	var st batch.State
 	if err == nil {
 		st, err = f()
 	}
@@ -259,14 +259,14 @@ func (s *server) answerBatch(w http.ResponseWriter, r *http.Request, id string, 
 
 func (s *server) getBatch(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("id")
-	s.answerBatch(w, r, id, nil, func() (batches.State, error) { return s.Batches.Get(r.Context(), id) })
+	s.answerBatch(w, r, id, nil, func() (batch.State, error) { return s.Batches.Get(r.Context(), id) })
 }
 
 // sayToBatch is a route that sends a batch a message. Some clients send an empty object as its body.
 func (s *server) sayToBatch(msg any) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		id := r.PathValue("id")
-		s.answerBatch(w, r, id, s.batchMay(w, r, &struct{}{}), func() (batches.State, error) { return s.Batches.Say(r.Context(), id, msg) })
+		s.answerBatch(w, r, id, s.batchMay(w, r, &struct{}{}), func() (batch.State, error) { return s.Batches.Say(r.Context(), id, msg) })
 	}
 }
 
@@ -281,8 +281,8 @@ func (s *server) prioritizeBatch(w http.ResponseWriter, r *http.Request) {
 	if err == nil && q.Priority == nil {
 		err = Invalid("priority", "missing_required_parameter", "Missing required parameter: 'priority'.")
 	}
-	s.answerBatch(w, r, id, err, func() (batches.State, error) {
-		return s.Batches.Say(r.Context(), id, batches.Prioritize{Priority: *q.Priority})
+	s.answerBatch(w, r, id, err, func() (batch.State, error) {
+		return s.Batches.Say(r.Context(), id, batch.Prioritize{Priority: *q.Priority})
 	})
 }
 
@@ -295,8 +295,8 @@ func (s *server) retryBatch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = s.batchMay(w, r, &q)
 	}
-	s.answerBatch(w, r, id, err, func() (batches.State, error) {
-		return s.Batches.Retry(r.Context(), id, r.PathValue("id"), batches.Again{Window: q.Window, Priority: q.Priority})
+	s.answerBatch(w, r, id, err, func() (batch.State, error) {
+		return s.Batches.Retry(r.Context(), id, r.PathValue("id"), batch.Again{Window: q.Window, Priority: q.Priority})
 	})
 }
 
@@ -306,7 +306,7 @@ func (s *server) listBatches(w http.ResponseWriter, r *http.Request) {
 	if text := query.Get("limit"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil {
-			WriteError(w, r, Invalid("limit", "", "'limit' is %q: use 1 to %d", text, batches.ListMax))
+			WriteError(w, r, Invalid("limit", "", "'limit' is %q: use 1 to %d", text, batch.ListMax))
 			return
 		}
 		limit = n

@@ -5,9 +5,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/file"
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 )
 
 // Describe adds the routes of files, uploads and batches to an OpenAPI document, with the types that they are read into
@@ -88,7 +88,7 @@ func (s scribe) uploads() {
 }
 
 func formats() (all []any) {
-	for _, f := range sheet.Formats() {
+	for _, f := range tablefile.Formats() {
 		all = append(all, f)
 	}
 	return all
@@ -98,7 +98,7 @@ func (s scribe) batches() {
 	one := s.of(batchObject{})
 	key := idempotent("Requests with the same key and body return the same batch.")
 	s.add("create-batch", "POST", "/v1/batches", "Create a batch from a file of requests", s.of(batchRequest{}), one, key)
-	s.add("batches", "GET", "/v1/batches", "List batches, newest first", nil, s.of(pageOf[batchObject]{}), paged(batches.ListMax)...)
+	s.add("batches", "GET", "/v1/batches", "List batches, newest first", nil, s.of(pageOf[batchObject]{}), paged(batch.ListMax)...)
 	s.add("batch", "GET", "/v1/batches/{id}", "Get a batch with its progress", nil, one, named("batch"))
 	s.add("cancel-batch", "POST", "/v1/batches/{id}/cancel", "Cancel a batch", nil, one, named("batch"))
 	s.add("pause-batch", "POST", "/v1/batches/{id}/pause", "Pause a batch", nil, one, named("batch"))
@@ -108,9 +108,9 @@ func (s scribe) batches() {
 	s.add("batch-content", "GET", "/v1/batches/{id}/content", "Get the table of a batch with the answers as columns, or the results of another batch as rows. While the batch runs, "+
 		"cells without an answer are empty. The column errors has the reasons of failed cells", nil, file, named("batch"),
 		query("format", "Default: the format of the input.", &huma.Schema{Type: "string", Enum: formats()}))
-	lowest, highest := 0.0, float64(batches.PreviewMax)
-	s.add("file-table", "GET", "/v1/files/{id}/table", "Get the columns and the first rows of a table", nil, s.of(batches.Preview{}), named("file"),
-		query("rows", "Number of rows.", &huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batches.PreviewRows}),
+	lowest, highest := 0.0, float64(batch.PreviewMax)
+	s.add("file-table", "GET", "/v1/files/{id}/table", "Get the columns and the first rows of a table", nil, s.of(batch.Preview{}), named("file"),
+		query("rows", "Number of rows.", &huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batch.PreviewRows}),
 		query("sheet", "Sheet of a workbook. Default: the first one.", text), query("encoding", "Character set of a text file. Default: it is detected.", text))
 	s.add("retry-batch", "POST", "/v1/batches/{id}/retry", "Create a batch from the lines that did not complete", nil, one, named("batch"), key)
 }

@@ -11,5 +11,5 @@
 //
 // A noun is a file: its interface, its routes. Each may be left out.
 //
-// Left to others: hosts, origins and limits of all requests (node/api), what an engine understands of a body (actors/infer).
+// Left to others: hosts, origins and limits of all requests (node/api), what an engine understands of a body (actors/engine).
 package openai

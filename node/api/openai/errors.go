@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/quotas"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -92,7 +92,7 @@ func ErrorOf(err error) *Error {
 		e.Type, e.final = typeRequest, true
 	case fault.Overloaded:
 		e.Type, e.Code = typeLimit, some(typeLimit)
-		if errors.Is(err, quotas.OverBytes) {
+		if errors.Is(err, quotaactor.OverBytes) {
 			e.Type, e.Code = typeQuota, some(typeQuota)
 		}
 	case fault.Unavailable, fault.Fenced, fault.Timeout, fault.NoSpace, fault.Malformed:

@@ -9,15 +9,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 // mediaOf are the types of tables by their format.
 var mediaOf = map[string]string{
-	sheet.CSV: "text/csv; charset=utf-8", sheet.TSV: "text/tab-separated-values; charset=utf-8", sheet.JSONL: "application/x-ndjson",
-	sheet.XLSX: "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet", sheet.Parquet: "application/vnd.apache.parquet",
+	tablefile.CSV: "text/csv; charset=utf-8", tablefile.TSV: "text/tab-separated-values; charset=utf-8", tablefile.JSONL: "application/x-ndjson",
+	tablefile.XLSX: "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet", tablefile.Parquet: "application/vnd.apache.parquet",
 }
 
 // costly takes a place for a request that reads a table, and a token for a long request; without them it has answered.
@@ -47,10 +47,10 @@ func known(r *http.Request, names ...string) error {
 
 func (s *server) previewTable(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	rows, err := batches.PreviewRows, known(r, "rows", "sheet", "encoding")
+	rows, err := batch.PreviewRows, known(r, "rows", "sheet", "encoding")
 	if text := query.Get("rows"); text != "" && err == nil {
 		if rows, err = strconv.Atoi(text); err != nil {
-			err = Invalid("rows", "", "'rows' is %.40q: use 0 to %d", text, batches.PreviewMax)
+			err = Invalid("rows", "", "'rows' is %.40q: use 0 to %d", text, batch.PreviewMax)
 		}
 	}
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/batches"
+	"github.com/open-autoglm/autoglm/actors/batch"
 )
 
 // zaiBasePath is the path of the base URL in Z.ai's SDKs and guides.
@@ -31,12 +31,12 @@ type completionWindow string
 
 // UnmarshalJSON reads a string, or null.
 func (c *completionWindow) UnmarshalJSON(b []byte) error {
-	*c = batches.DefaultWindow
+	*c = batch.DefaultWindow
 	return json.Unmarshal(b, (*string)(c))
 }
 
 // fromZai reports whether a request has a field that only Z.ai's API has. That API does not require
 // a completion window.
 func (q *batchRequest) fromZai() bool {
-	return q.DeleteInput != nil || batches.CanonicalEndpoint(q.Endpoint) != q.Endpoint
+	return q.DeleteInput != nil || batch.CanonicalEndpoint(q.Endpoint) != q.Endpoint
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/explain"
-	"github.com/open-autoglm/autoglm/actors/result"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/explain"
+	"github.com/open-autoglm/autoglm/actors/task/result"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cluster/ports"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -32,7 +32,7 @@ func TestIDsBelongToTheirShard(t *testing.T) {
 		for range 20 {
 			var id string
 			id, next = idIn(shard, 16, next)
-			require.Equal(t, shard, cluster.ShardOf(tasks.Key(id), 16))
+			require.Equal(t, shard, cluster.ShardOf(taskactor.Key(id), 16))
 			require.False(t, seen[id], id)
 			seen[id] = true
 		}

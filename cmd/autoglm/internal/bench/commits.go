@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/tasks"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/cluster"
 )
 
@@ -121,7 +121,7 @@ func (s *shardClient) commit(ctx context.Context, c *commits) bool {
 // idIn returns a task id of a shard, and the number to go on with.
 func idIn(shard, shards, from int) (id string, next int) {
 	for i := from; ; i++ {
-		if id := "commit-" + strconv.Itoa(i); cluster.ShardOf(tasks.Key(id), shards) == shard {
+		if id := "commit-" + strconv.Itoa(i); cluster.ShardOf(taskactor.Key(id), shards) == shard {
 			return id, i + 1
 		}
 	}
@@ -134,7 +134,7 @@ func waitingTask(id string) []byte {
 
 // slowTask is a task that takes an engine that echoes so long.
 func slowTask(id string, d time.Duration) []byte {
-	b, err := json.Marshal(map[string]string{"task_id": id, "prompt": infer.EchoMark + "latency=" + d.String() + "\nx"})
+	b, err := json.Marshal(map[string]string{"task_id": id, "prompt": engine.EchoMark + "latency=" + d.String() + "\nx"})
 	if err != nil {
 		panic(err) // strings always marshal
 	}

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	settings "github.com/open-autoglm/autoglm/node"
 )
 
@@ -81,7 +81,7 @@ func (r *runner) behind(ctx context.Context, _ string) (*driven, error) {
 		return nil, err
 	}
 	each := urlSlots * r.o.nodes
-	h, err := infer.NewHTTP(infer.HTTPOptions{URL: r.o.engine, Concurrency: each})
+	h, err := engine.NewHTTP(engine.HTTPOptions{URL: r.o.engine, Concurrency: each})
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (r *runner) behind(ctx context.Context, _ string) (*driven, error) {
 		return nil, fmt.Errorf("bench.engine: %w", err)
 	}
 	note := fmt.Sprintf("%s: %d requests at once, %d different prompts", r.o.engine, each, len(prompts))
-	return &driven{engines: []infer.Engine{h}, each: each, model: models[0], queue: models[0], prompts: prompts, flags: []string{"--engine", r.o.engine}, shared: true, note: note, stop: h.Close}, nil
+	return &driven{engines: []engine.Engine{h}, each: each, model: models[0], queue: models[0], prompts: prompts, flags: []string{"--engine", r.o.engine}, shared: true, note: note, stop: h.Close}, nil
 }
 
 func isURL(s string) bool {

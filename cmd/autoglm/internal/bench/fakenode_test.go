@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/node/api/apitest"
@@ -39,23 +39,23 @@ type fakeNode struct {
 	*apitest.Fake
 	mu     sync.Mutex
 	file   *os.File
-	engine infer.Engine // nil: echo
+	engine engine.Engine // nil: echo
 	queue  chan *task.Spec
 }
 
 func serve(args []string) error {
 	f := flag.NewFlagSet("serve", flag.ContinueOnError)
 	dir, addr := f.String("data-dir", "", ""), f.String("http", "", "")
-	engine, level := f.String("engine", "", ""), f.String("log-level", "", "")
+	url, level := f.String("engine", "", ""), f.String("log-level", "", "")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	if *level != "warn" || *engine == "broken" {
-		return fmt.Errorf("no node with level %q and engine %q", *level, *engine)
+	if *level != "warn" || *url == "broken" {
+		return fmt.Errorf("no node with level %q and engine %q", *level, *url)
 	}
 	n := &fakeNode{Fake: apitest.New(), queue: make(chan *task.Spec, 1<<20)}
-	if *engine != "echo" {
-		h, err := infer.NewHTTP(infer.HTTPOptions{URL: *engine, Concurrency: urlSlots})
+	if *url != "echo" {
+		h, err := engine.NewHTTP(engine.HTTPOptions{URL: *url, Concurrency: urlSlots})
 		if err != nil {
 			return err
 		}
@@ -136,7 +136,7 @@ func (n *fakeNode) work() {
 	for s := range n.queue {
 		n.Claim(s.ID)
 		if n.engine != nil {
-			r := &infer.Request{Model: "fixed", Messages: []infer.Message{{Role: "user", Content: s.Prompt}}}
+			r := &engine.Request{Model: "fixed", Messages: []engine.Message{{Role: "user", Content: s.Prompt}}}
 			if _, err := n.engine.Do(context.Background(), r); err != nil {
 				n.Refuse(s.ID, err.Error())
 				continue

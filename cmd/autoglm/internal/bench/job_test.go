@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
@@ -34,10 +34,10 @@ func TestOneByOne(t *testing.T) {
 	e, err := startFixed(4, 5*time.Millisecond)
 	require.NoError(t, err)
 	defer e.stop()
-	h, err := infer.NewHTTP(infer.HTTPOptions{URL: e.url, Concurrency: 4})
+	h, err := engine.NewHTTP(engine.HTTPOptions{URL: e.url, Concurrency: 4})
 	require.NoError(t, err)
 	defer h.Close()
-	d := &driven{engines: []infer.Engine{h}, model: "fixed", prompts: []prompt{{Text: "x"}}}
+	d := &driven{engines: []engine.Engine{h}, model: "fixed", prompts: []prompt{{Text: "x"}}}
 	s, err := d.oneByOne(t.Context(), 100*time.Millisecond)
 	require.NoError(t, err)
 	require.LessOrEqual(t, s.answers, 21, "one after the other")

@@ -3,7 +3,7 @@ package bench
 import (
 	"encoding/json"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 )
 
@@ -47,12 +47,12 @@ func (p prompt) task() ([]byte, error) {
 }
 
 // request asks an engine the same, greedily as a node does.
-func (p prompt) request(model string) (*infer.Request, error) {
+func (p prompt) request(model string) (*engine.Request, error) {
 	if !p.whole {
-		return &infer.Request{Model: model, Messages: []infer.Message{{Role: "user", Content: p.Text}}, MaxTokens: p.MaxTokens, Temperature: new(float64), Key: "bench"}, nil
+		return &engine.Request{Model: model, Messages: []engine.Message{{Role: "user", Content: p.Text}}, MaxTokens: p.MaxTokens, Temperature: new(float64), Key: "bench"}, nil
 	}
 	body, err := p.chat(model)
-	return &infer.Request{Model: model, Endpoint: task.EndpointChat, Raw: body, Key: "bench"}, err
+	return &engine.Request{Model: model, Endpoint: task.EndpointChat, Raw: body, Key: "bench"}, err
 }
 
 // asWhole asks for answers of so many tokens; 0 leaves the prompts as they are.

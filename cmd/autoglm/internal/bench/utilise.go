@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
 // driven is an engine that can be driven directly, and through a node.
 type driven struct {
-	engines []infer.Engine
+	engines []engine.Engine
 	each    int    // requests at once for each engine, directly and by the node
 	model   string // asked of the engine directly
 	queue   string // model of the tasks; empty: the node's default
@@ -95,19 +95,19 @@ func (r *runner) fixed(context.Context, string) (*driven, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, err := infer.NewHTTP(infer.HTTPOptions{URL: e.url, Concurrency: slots})
+	h, err := engine.NewHTTP(engine.HTTPOptions{URL: e.url, Concurrency: slots})
 	if err != nil {
 		e.stop()
 		return nil, fmt.Errorf("bench.engine: %w", err)
 	}
 	stop := func() { h.Close(); e.stop() }
 	note := fmt.Sprintf("%d slots of %v: at most %s answers/s", slots, r.o.latency, figure(ceiling(slots, r.o.latency)))
-	return &driven{engines: []infer.Engine{h}, each: slots, model: "fixed", queue: "fixed", prompts: []prompt{{Text: "Write the date as YYYY-MM-DD: 3 March 2024"}},
+	return &driven{engines: []engine.Engine{h}, each: slots, model: "fixed", queue: "fixed", prompts: []prompt{{Text: "Write the date as YYYY-MM-DD: 3 March 2024"}},
 		flags: []string{"--engine", e.url}, shared: true, note: note, stop: stop}, nil
 }
 
 // ask has an engine answer prompt i, of which they are asked in turn.
-func (d *driven) ask(ctx context.Context, e infer.Engine, i int) error {
+func (d *driven) ask(ctx context.Context, e engine.Engine, i int) error {
 	r, err := d.prompts[i%len(d.prompts)].request(d.model)
 	if err == nil {
 		_, err = e.Do(ctx, r)
@@ -116,7 +116,7 @@ func (d *driven) ask(ctx context.Context, e infer.Engine, i int) error {
 }
 
 // direct keeps so many slots of each engine busy for d after a warm-up and returns the answers per second.
-func (d *driven) direct(ctx context.Context, dur time.Duration, engines []infer.Engine, each int) (float64, error) {
+func (d *driven) direct(ctx context.Context, dur time.Duration, engines []engine.Engine, each int) (float64, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var answered, next atomic.Int64

@@ -14,9 +14,9 @@ import (
 	"connectrpc.com/connect"
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
 	"github.com/open-autoglm/autoglm/node/api/actorv1"
 	"github.com/open-autoglm/autoglm/node/api/actorv1/actorv1connect"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // fakeBank keeps money in memory; a transfer is done at once. sick is what it does wrong, now and then.

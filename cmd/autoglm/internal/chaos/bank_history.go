@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // bankVerb is what a client of the bank asked for.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
 	"github.com/open-autoglm/autoglm/node/api/actorclient"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 

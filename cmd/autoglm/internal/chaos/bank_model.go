@@ -11,7 +11,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // money is what a sequence of ops tells about one account. Transfers reserve on it, and let go, at times that no client sees:

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // BankReport is what RunBank found. Tasks and Ends of the Report stay empty.
@@ -28,7 +28,7 @@ func (r *BankReport) String() string {
 		r.Seed, len(r.Rounds), r.Ops, r.Outcomes, r.Accounts, r.Again, r.Paid, r.Transfers) + r.rounds()
 }
 
-// RunBank is Run with clients of actors/bank instead of tasks: the binary is one that was built with -tags bank. What
+// RunBank is Run with clients of node/guide/bank instead of tasks: the binary is one that was built with -tags bank. What
 // is judged: each account as one that counts a request once and shows no old balance; each transfer, that it ends, in one way;
 // and all the money there is.
 func RunBank(ctx context.Context, o Options) (*BankReport, error) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/bank"
+	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
 // when places an op on the clock.

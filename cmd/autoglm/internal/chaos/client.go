@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 )
 
@@ -55,7 +55,7 @@ func SpecOf(id string, body, system int) []byte {
 	if n/6%10 == 0 {
 		directives += " fail=1 kind=unavailable"
 	}
-	spec := map[string]any{"task_id": id, "prompt": infer.EchoMark + directives + "\n" + TextOf(id, body)}
+	spec := map[string]any{"task_id": id, "prompt": engine.EchoMark + directives + "\n" + TextOf(id, body)}
 	if system > 0 {
 		text := make([]byte, (system+1)/2)
 		_, _ = rand.NewChaCha8([32]byte(binary.BigEndian.AppendUint32(make([]byte, 28), n))).Read(text) // never fails

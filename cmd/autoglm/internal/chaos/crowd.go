@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -22,7 +22,7 @@ import (
 // behind a unix socket, which no cut of a network reaches, so that a node that is cut off goes on with what it has.
 type crowd struct {
 	path   string
-	echo   *infer.Echo
+	echo   *engine.Echo
 	server *http.Server
 	ended  chan struct{}
 
@@ -53,7 +53,7 @@ func newCrowd(path string, fill int) (*crowd, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &crowd{path: path, echo: infer.NewEcho(infer.EchoOptions{Name: "crowd", Directives: true}), from: time.Now(), ended: make(chan struct{}), fill: fill, full: make(chan struct{})}
+	c := &crowd{path: path, echo: engine.NewEcho(engine.EchoOptions{Name: "crowd", Directives: true}), from: time.Now(), ended: make(chan struct{}), fill: fill, full: make(chan struct{})}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET /v1/models", func(w http.ResponseWriter, _ *http.Request) {
@@ -82,8 +82,8 @@ func say(w http.ResponseWriter, status int, v any) {
 
 func (c *crowd) answer(w http.ResponseWriter, r *http.Request) {
 	var q struct {
-		Model    string          `json:"model"`
-		Messages []infer.Message `json:"messages"`
+		Model    string           `json:"model"`
+		Messages []engine.Message `json:"messages"`
 	}
 	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
 		say(w, http.StatusBadRequest, map[string]any{"error": map[string]any{"message": err.Error()}})
@@ -95,7 +95,7 @@ func (c *crowd) answer(w http.ResponseWriter, r *http.Request) {
 	case <-time.After(fillMax):
 	case <-r.Context().Done():
 	}
-	res, err := c.echo.Do(r.Context(), &infer.Request{Model: q.Model, Messages: q.Messages, Key: r.Header.Get("X-Request-Id")})
+	res, err := c.echo.Do(r.Context(), &engine.Request{Model: q.Model, Messages: q.Messages, Key: r.Header.Get("X-Request-Id")})
 	leave(r.Context().Err() != nil)
 	var f *fault.Error
 	switch {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 )
 
@@ -32,11 +32,11 @@ func TestCrowdCounts(t *testing.T) {
 	c, err := newCrowd(filepath.Join(t.TempDir(), "s"), 1)
 	require.NoError(t, err)
 	defer c.close()
-	h, err := infer.NewHTTP(infer.HTTPOptions{URL: "unix://" + c.path, Concurrency: 4})
+	h, err := engine.NewHTTP(engine.HTTPOptions{URL: "unix://" + c.path, Concurrency: 4})
 	require.NoError(t, err)
 	defer h.Close()
 	begin := time.Now()
-	res, err := h.Do(t.Context(), &infer.Request{Model: "crowd", Messages: []infer.Message{{Role: "user", Content: infer.EchoMark + "latency=20ms\nhello"}}, Key: "t/1"})
+	res, err := h.Do(t.Context(), &engine.Request{Model: "crowd", Messages: []engine.Message{{Role: "user", Content: engine.EchoMark + "latency=20ms\nhello"}}, Key: "t/1"})
 	require.NoError(t, err)
 	require.Equal(t, "hello", res.Text)
 	all, _ := c.all(begin)

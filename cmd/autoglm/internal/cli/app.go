@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/registry"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -139,7 +139,7 @@ func (a *App) shown() (opts []client.Option, err error) {
 		if err != nil {
 			return nil, fault.New(fault.Invalid, "", "--api-key-file", "%w", err).WithRemedy("name a readable file with an API key")
 		}
-		key = string(input.Text(b))
+		key = string(parse.Text(b))
 	}
 	if key = strings.TrimSpace(key); strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return nil, Usage("the API key contains spaces, line breaks or other invalid characters: use --api-key-file with the file from autoglm init or autoglm key")

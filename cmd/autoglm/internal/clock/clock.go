@@ -9,7 +9,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -71,7 +71,7 @@ func offset(path string) (time.Duration, error) {
 	if err != nil {
 		return 0, fault.New(fault.Invalid, "clock.follow", path, "%w", err)
 	}
-	d, err := input.Duration(string(b))
+	d, err := parse.Duration(string(b))
 	if err != nil {
 		return 0, fault.New(fault.Invalid, "clock.follow", path, "%w", err).WithRemedy("write an offset like -5m0s into it")
 	}

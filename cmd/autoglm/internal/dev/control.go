@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -126,7 +126,7 @@ func (c *Cluster) handler() http.Handler {
 }
 
 func (c *Cluster) command(w http.ResponseWriter, r *http.Request, do func(context.Context) (Node, error)) {
-	wait, err := input.Duration(r.FormValue("wait"))
+	wait, err := parse.Duration(r.FormValue("wait"))
 	if err != nil || wait <= 0 || wait > controlWait {
 		refuse(w, fault.New(fault.Invalid, "dev.control", "wait", "is %q: use a duration up to %v", r.FormValue("wait"), controlWait))
 		return

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/open-autoglm/autoglm/actors/apikey"
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

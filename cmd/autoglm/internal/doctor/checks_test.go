@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/process"
+	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/engines"
@@ -178,14 +178,14 @@ func TestCertificates(t *testing.T) {
 
 func TestEngines(t *testing.T) {
 	refuses := func(status, keyEnv string) []Finding {
-		return checkEngines([]engine{{Name: "gpu:1", KeyEnv: keyEnv, Err: fault.New(fault.Refused, "infer.http", "gpu:1", "the engine answered %s: no", status)}})
+		return checkEngines([]probedEngine{{Name: "gpu:1", KeyEnv: keyEnv, Err: fault.New(fault.Refused, "infer.http", "gpu:1", "the engine answered %s: no", status)}})
 	}
 	nodes := func(es ...wire.Engine) []Finding {
 		return checkEnginesOf(&wire.Cluster{Members: []wire.Node{{Name: "a", Engines: append(es, wire.Engine{Name: "tools-http", Healthy: true})}}})
 	}
 	good, bad := wire.Engine{Name: "x", Healthy: true}, wire.Engine{Name: "y", Reason: "the engine answered 401: bad key"}
 	judge(t, map[string]verdict{
-		"answers":         {checkEngines([]engine{{Name: "x", Listed: []string{"m"}}}), []string{"ok usable: x"}},
+		"answers":         {checkEngines([]probedEngine{{Name: "x", Listed: []string{"m"}}}), []string{"ok usable: x"}},
 		"none":            {checkEngines(nil), []string{"ok this node runs no engine"}},
 		"401, no key":     {refuses("401", ""), []string{"problem engine gpu:1: the engine answered 401: no → api_key_env"}},
 		"401, with a key": {refuses("401", "ENGINE_KEY"), []string{"problem engine gpu:1 → ENGINE_KEY"}},
@@ -193,9 +193,9 @@ func TestEngines(t *testing.T) {
 		"404":             {refuses("404", ""), []string{"problem engine gpu:1 → /v1"}},
 		"429":             {refuses("429", ""), []string{"problem engine gpu:1 → quota"}},
 		"500":             {refuses("500", ""), []string{"problem engine gpu:1 → start the engine"}},
-		"no list, but configured": {checkEngines([]engine{{Name: "x", Models: []string{"m"}, Err: errors.New("the engine answered 404: no")}}),
+		"no list, but configured": {checkEngines([]probedEngine{{Name: "x", Models: []string{"m"}, Err: errors.New("the engine answered 404: no")}}),
 			[]string{"ok usable: x"}},
-		"another model": {checkEngines([]engine{{Name: "x", Models: []string{"m", "n"}, Listed: []string{"n", "o"}}}), []string{"warning engine x does not list the configured model m → n, o"}},
+		"another model": {checkEngines([]probedEngine{{Name: "x", Models: []string{"m", "n"}, Listed: []string{"n", "o"}}}), []string{"warning engine x does not list the configured model m → n, o"}},
 
 		"nodes without":  {nodes(), []string{"problem no node has an engine → autoglm model load"}},
 		"healthy":        {nodes(good), []string{"ok healthy: 1 engine"}},

@@ -12,8 +12,8 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// engine is a configured engine, and what it answered.
-type engine struct {
+// probedEngine is a configured engine, and what it answered.
+type probedEngine struct {
 	Name   string
 	KeyEnv string   // api_key_env
 	Models []string // configured; empty: those that it lists
@@ -21,7 +21,7 @@ type engine struct {
 	Err    error    // why there is no list, or why the node could not start the engine
 }
 
-func checkEngines(all []engine) (found []Finding) {
+func checkEngines(all []probedEngine) (found []Finding) {
 	for _, e := range all {
 		var lacking []string
 		for _, m := range e.Models {

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/client"
@@ -210,16 +210,16 @@ func certificatesOf(c *node.Config) (all []certificate) {
 }
 
 // askEngines asks each configured engine for its list of models, as the node would.
-func askEngines(ctx context.Context, c *node.Config, worker func(*node.Config) error) []engine {
-	all := make([]engine, len(c.Engines))
+func askEngines(ctx context.Context, c *node.Config, worker func(*node.Config) error) []probedEngine {
+	all := make([]probedEngine, len(c.Engines))
 	var wg sync.WaitGroup
 	for i := range c.Engines {
 		e := &c.Engines[i]
-		all[i] = engine{Name: e.EffectiveName(), KeyEnv: e.APIKeyEnv, Models: e.Models}
+		all[i] = probedEngine{Name: e.EffectiveName(), KeyEnv: e.APIKeyEnv, Models: e.Models}
 		wg.Go(func() { all[i].Listed, all[i].Err = askEngine(ctx, c, e, worker) })
 	}
 	wg.Wait()
-	return slices.DeleteFunc(all, func(e engine) bool { return e.Name == node.EngineNone })
+	return slices.DeleteFunc(all, func(e probedEngine) bool { return e.Name == node.EngineNone })
 }
 
 func askEngine(ctx context.Context, c *node.Config, e *node.EngineConfig, worker func(*node.Config) error) (models []string, err error) {
@@ -235,7 +235,7 @@ func askEngine(ctx context.Context, c *node.Config, e *node.EngineConfig, worker
 		}
 		return nil, err
 	}
-	h, err := infer.NewHTTP(infer.HTTPOptions{Name: e.EffectiveName(), URL: e.URL, APIKey: os.Getenv(e.APIKeyEnv), Timeout: cmp.Or(e.Timeout, callWithin), Headers: e.RequestHeaders()})
+	h, err := engine.NewHTTP(engine.HTTPOptions{Name: e.EffectiveName(), URL: e.URL, APIKey: os.Getenv(e.APIKeyEnv), Timeout: cmp.Or(e.Timeout, callWithin), Headers: e.RequestHeaders()})
 	if err != nil {
 		return nil, err
 	}

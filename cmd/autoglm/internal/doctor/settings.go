@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/input"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
@@ -33,7 +33,7 @@ func checkSettings(c *node.Config, unknown []string, err error, m machine) []Fin
 		for _, s := range node.Settings() {
 			names = append(names, s.Env)
 		}
-		if near := input.Nearest(name, names); near != "" {
+		if near := parse.Nearest(name, names); near != "" {
 			f.Fix = "rename it to " + near
 		}
 		found = append(found, f)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/open-autoglm/autoglm/actors/callback"
+	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/dev"
 )
 

@@ -21,8 +21,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/enrich"
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -39,10 +39,10 @@ type Client interface {
 
 // Job is a table and its questions.
 type Job struct {
-	enrich.Questions
+	columns.Questions
 	Path     string
 	Name     string // of the file, for people
-	Options  sheet.Options
+	Options  tablefile.Options
 	Server   string // whose answers are kept apart from those of other servers
 	Fresh    bool   // do not use answers of earlier runs
 	Window   string
@@ -78,16 +78,16 @@ type Count struct {
 }
 
 // plan writes the questions that have no answer yet to w, as the lines of a batch. rows bounds the rows with a question; 0: all.
-func (j *Job) plan(w io.Writer, rows int, c *Count) (columns []string, err error) {
-	table, err := sheet.Open(j.Path, j.Options)
+func (j *Job) plan(w io.Writer, rows int, c *Count) (names []string, err error) {
+	table, err := tablefile.Open(j.Path, j.Options)
 	if err != nil {
 		return nil, err
 	}
 	defer table.Close()
 	c.Format = table.Format
-	err = j.Walk(table, rows, func(row sheet.Row, questions []string) error {
+	err = j.Walk(table, rows, func(row tablefile.Row, questions []string) error {
 		c.Rows++
-		c.Wide = c.Wide || slices.ContainsFunc(row.Cells, enrich.Wide)
+		c.Wide = c.Wide || slices.ContainsFunc(row.Cells, columns.Wide)
 		for i, q := range questions {
 			if q == "" {
 				continue
@@ -99,7 +99,7 @@ func (j *Job) plan(w io.Writer, rows int, c *Count) (columns []string, err error
 		}
 		return nil
 	})
-	c.Wide = c.Wide || slices.ContainsFunc(table.Columns(), enrich.Wide)
+	c.Wide = c.Wide || slices.ContainsFunc(table.Columns(), columns.Wide)
 	return table.Columns(), err
 }
 
@@ -115,14 +115,14 @@ func (j *Job) ask(w io.Writer, spec *task.Spec, c *Count) error {
 	}
 	if j.warned { // The batch of an interrupted run may have brought the answer.
 		if answer, warning, err := j.Store.warned(k); warning != "" || err != nil {
-			c.Reused, c.Warned, c.Wide = c.Reused+1, c.Warned+1, c.Wide || enrich.Wide(answer)
+			c.Reused, c.Warned, c.Wide = c.Reused+1, c.Warned+1, c.Wide || columns.Wide(answer)
 			return err
 		}
 	}
 	if !j.Fresh {
 		if answer, ok, err := j.Store.answer(k); ok || err != nil {
 			c.Reused++
-			c.Wide = c.Wide || enrich.Wide(answer)
+			c.Wide = c.Wide || columns.Wide(answer)
 			return err
 		}
 	}
@@ -301,8 +301,8 @@ func (j *Job) take(r *wire.Result, c *Count) error {
 	if j.Warn != nil && r.Warning != "" {
 		j.Warn(r.Warning)
 	}
-	c.Wide = c.Wide || enrich.Wide(r.Answer)
-	a := enrich.AnswerOf(r.Answer, r.Warning, r.Complete())
+	c.Wide = c.Wide || columns.Wide(r.Answer)
+	a := columns.AnswerOf(r.Answer, r.Warning, r.Complete())
 	if !a.Answered {
 		c.Failed++
 		return j.Store.fail(k, a.Failure)

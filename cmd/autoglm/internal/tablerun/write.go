@@ -4,22 +4,22 @@ import (
 	"errors"
 	"io"
 
-	"github.com/open-autoglm/autoglm/actors/enrich"
-	"github.com/open-autoglm/autoglm/actors/sheet"
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 )
 
 // Rows reads the table again and calls f with each row and its answers, up to the first rows rows that have a question; 0: all.
-func (j *Job) Rows(rows int, f func(source *sheet.Source, row sheet.Row, answers []enrich.Answer) error) error {
-	source, err := sheet.Open(j.Path, j.Options)
+func (j *Job) Rows(rows int, f func(source *tablefile.Source, row tablefile.Row, answers []columns.Answer) error) error {
+	source, err := tablefile.Open(j.Path, j.Options)
 	if err != nil {
 		return err
 	}
-	return errors.Join(j.rows(source, rows, func(row sheet.Row, answers []enrich.Answer) error { return f(source, row, answers) }), source.Close())
+	return errors.Join(j.rows(source, rows, func(row tablefile.Row, answers []columns.Answer) error { return f(source, row, answers) }), source.Close())
 }
 
-func (j *Job) rows(source *sheet.Source, rows int, f func(row sheet.Row, answers []enrich.Answer) error) error {
-	return j.Walk(source, rows, func(row sheet.Row, questions []string) (err error) {
-		answers := make([]enrich.Answer, len(questions))
+func (j *Job) rows(source *tablefile.Source, rows int, f func(row tablefile.Row, answers []columns.Answer) error) error {
+	return j.Walk(source, rows, func(row tablefile.Row, questions []string) (err error) {
+		answers := make([]columns.Answer, len(questions))
 		for i, q := range questions {
 			if answers[i], err = j.answer(i, q); err != nil {
 				return err
@@ -30,7 +30,7 @@ func (j *Job) rows(source *sheet.Source, rows int, f func(row sheet.Row, answers
 }
 
 // answer returns what a question brought.
-func (j *Job) answer(ask int, question string) (a enrich.Answer, err error) {
+func (j *Job) answer(ask int, question string) (a columns.Answer, err error) {
 	if question == "" {
 		return a, nil
 	}
@@ -55,8 +55,8 @@ func (j *Job) answer(ask int, question string) (a enrich.Answer, err error) {
 }
 
 // Write writes the table with the answers.
-func (j *Job) Write(w io.Writer, format string, columns []string, notes enrich.Notes, o sheet.WriterOptions) error {
-	source, err := sheet.Open(j.Path, j.Options)
+func (j *Job) Write(w io.Writer, format string, columns []string, notes columns.Notes, o tablefile.WriterOptions) error {
+	source, err := tablefile.Open(j.Path, j.Options)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/dev"
 	"github.com/open-autoglm/autoglm/node"
@@ -21,7 +21,7 @@ const (
 )
 
 // startNode starts a node in this process.
-func startNode(ctx context.Context, app *cli.App, o Options) (urls []string, e infer.Engine, stop func() error, err error) {
+func startNode(ctx context.Context, app *cli.App, o Options) (urls []string, e engine.Engine, stop func() error, err error) {
 	n, err := node.New(o.Config, o.Log, o.Node...)
 	if err != nil {
 		return nil, nil, nil, err
@@ -74,7 +74,7 @@ func startCluster(ctx context.Context, app *cli.App, o Options) (c *dev.Cluster,
 }
 
 // oneEngine starts one worker like those of the cluster, for the comparison.
-func oneEngine(ctx context.Context, o Options) (e infer.Engine, stop func() error, err error) {
+func oneEngine(ctx context.Context, o Options) (e engine.Engine, stop func() error, err error) {
 	dir, err := os.MkdirTemp("", "autoglm-alone-")
 	if err != nil {
 		return nil, nil, err

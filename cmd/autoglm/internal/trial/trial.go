@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/infer"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/demo"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
@@ -72,7 +72,7 @@ func Run(ctx context.Context, app *cli.App, o Options) (err error) {
 	}
 	var urls []string
 	var stop func() error
-	var engine infer.Engine // of the node in this process
+	var engine engine.Engine // of the node in this process
 	var kill *killer
 	if o.Nodes > 1 {
 		var cluster *dev.Cluster
@@ -217,7 +217,7 @@ func through(ctx context.Context, app *cli.App, c *client.Client, tasks []demo.T
 
 // oneAtATime asks e each task's question and waits for the answer before the next. The
 // first question is asked twice: the engine is warm, as it was for the node.
-func oneAtATime(ctx context.Context, app *cli.App, e infer.Engine, all []outcome) (took time.Duration, err error) {
+func oneAtATime(ctx context.Context, app *cli.App, e engine.Engine, all []outcome) (took time.Duration, err error) {
 	if _, err := ask(ctx, e, &all[0]); err != nil {
 		return 0, err
 	}
@@ -235,15 +235,15 @@ func oneAtATime(ctx context.Context, app *cli.App, e infer.Engine, all []outcome
 	return time.Since(begun), nil
 }
 
-func ask(ctx context.Context, e infer.Engine, o *outcome) (*lone, error) {
+func ask(ctx context.Context, e engine.Engine, o *outcome) (*lone, error) {
 	rec := task.Record{Spec: o.Spec}
-	var ms []infer.Message
+	var ms []engine.Message
 	for _, m := range rec.Conversation() {
-		ms = append(ms, infer.Message(m))
+		ms = append(ms, engine.Message(m))
 	}
 	greedy := 0.0
 	begun := time.Now()
-	res, err := e.Do(ctx, &infer.Request{Model: o.result.Model, Messages: ms, MaxTokens: o.Spec.MaxTokens, Temperature: &greedy, Key: o.Spec.ID + "/alone"})
+	res, err := e.Do(ctx, &engine.Request{Model: o.result.Model, Messages: ms, MaxTokens: o.Spec.MaxTokens, Temperature: &greedy, Key: o.Spec.ID + "/alone"})
 	if err != nil {
 		return nil, err
 	}

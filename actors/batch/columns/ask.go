@@ -1,0 +1,199 @@
+// Package columns turns the rows of a table into questions to a model, and the answers into new columns.
+//
+//	table ──► Walk: the questions of each row ──► who asks them: a batch, of a command or of a node
+//	                                                  │
+//	table ──► Writer: the row, with its answers ◄─────┘
+//
+// Its one decision: what a question, a schema and an answer mean for the cells of a row. Reading and writing formats is left to actors/format/tablefile, asking to its users.
+package columns
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/open-autoglm/autoglm/actors/format/parse"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Ask is one question for each row. It fills one column with the answer, or several with the fields of an answer in JSON.
+type Ask struct {
+	Question string            // {Name} stands for the cell in that column, {{ and }} for braces
+	Columns  []tablefile.Added // that the answer fills
+	Schema   json.RawMessage   // of an answer in JSON; nil: the answer is a text
+}
+
+var numberRange = regexp.MustCompile(`^(-?\d+)\s*-\s*(-?\d+)$`)
+
+// property is a column in a schema.
+type property struct {
+	name   string
+	schema map[string]any
+}
+
+// ParseColumns reads "category: billing|technical|other; urgency: 1-5; note". After the colon are the possible values, a range of integers, text, number, integer,
+// boolean or date, or a description.
+func ParseColumns(text string) ([]tablefile.Added, json.RawMessage, error) {
+	var all []property
+	for item := range strings.SplitSeq(text, ";") {
+		if strings.TrimSpace(item) == "" {
+			continue
+		}
+		name, values, _ := strings.Cut(item, ":")
+		name, values = strings.TrimSpace(name), strings.TrimSpace(values)
+		if name == "" {
+			return nil, nil, fault.New(fault.Invalid, "table.columns", fieldColumns, "has a column without a name: %.100q", item).WithRemedy("write it like 'category: billing|technical|other; urgency: 1-5'")
+		}
+		all = append(all, property{name, schemaOf(values)})
+	}
+	if len(all) == 0 {
+		return nil, nil, fault.New(fault.Invalid, "table.columns", fieldColumns, "names no column").WithRemedy("write it like 'category: billing|technical|other; urgency: 1-5'")
+	}
+	var b bytes.Buffer // by hand, as the order of the columns counts for the model
+	b.WriteString(`{"type":"object","properties":{`)
+	names := make([]string, len(all))
+	added := make([]tablefile.Added, len(all))
+	for i, p := range all {
+		names[i] = p.name
+		added[i] = tablefile.Added{Name: p.name, Bare: p.schema["type"] != "string"}
+		field, err := json.Marshal(map[string]any{p.name: p.schema})
+		if err != nil {
+			return nil, nil, err
+		}
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		b.Write(field[1 : len(field)-1])
+	}
+	required, err := json.Marshal(names)
+	fmt.Fprintf(&b, `},"required":%s,"additionalProperties":false}`, required)
+	return added, b.Bytes(), err
+}
+
+func schemaOf(values string) map[string]any {
+	switch v := strings.ToLower(values); v {
+	case "", "text":
+		return map[string]any{"type": "string"}
+	case "number", "integer", "boolean":
+		return map[string]any{"type": v}
+	case "date":
+		return map[string]any{"type": "string", "format": "date"}
+	}
+	if m := numberRange.FindStringSubmatch(values); m != nil {
+		low, errLow := strconv.Atoi(m[1])
+		high, errHigh := strconv.Atoi(m[2])
+		if errLow == nil && errHigh == nil && low <= high {
+			return map[string]any{"type": "integer", "minimum": low, "maximum": high}
+		}
+	}
+	if strings.Contains(values, "|") {
+		choices := strings.Split(values, "|")
+		for i := range choices {
+			choices[i] = strings.TrimSpace(choices[i])
+		}
+		return map[string]any{"type": "string", "enum": choices}
+	}
+	return map[string]any{"type": "string", "description": values}
+}
+
+// ReadSchema returns the columns of a JSON schema of an object, in its order.
+func ReadSchema(schema []byte) ([]tablefile.Added, error) {
+	var s struct {
+		Properties json.RawMessage `json:"properties"`
+	}
+	if err := json.Unmarshal(schema, &s); err != nil || len(s.Properties) == 0 {
+		return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "is not a JSON schema of an object with properties").WithRemedy(`begin with {"type":"object","properties":{…}}`)
+	}
+	var added []tablefile.Added
+	d := json.NewDecoder(bytes.NewReader(s.Properties))
+	if _, err := d.Token(); err != nil {
+		return nil, err
+	}
+	for d.More() {
+		name, err := d.Token()
+		if err != nil {
+			return nil, err
+		}
+		var p struct {
+			Type any `json:"type"`
+		}
+		if err := d.Decode(&p); err != nil {
+			return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "property %v is not a JSON schema: %w", name, err)
+		}
+		added = append(added, tablefile.Added{Name: fmt.Sprint(name), Bare: p.Type != nil && p.Type != "string"})
+	}
+	return added, nil
+}
+
+// template is a question whose columns are known.
+type template struct {
+	parse.Placeholders
+	places []int // of the cells; -1: the column did not come yet
+}
+
+// parseTemplate splits a question into texts and names.
+func parseTemplate(question string) (t template, err error) {
+	t.Placeholders, err = parse.ReadPlaceholders(question, "table.ask", fieldQuestion)
+	for range t.Names {
+		t.places = append(t.places, -1)
+	}
+	return t, err
+}
+
+// bind finds the columns. name is the first one that is missing.
+func (t *template) bind(columns []string) (name string, missing bool) {
+	for i, n := range t.Names {
+		if t.places[i] >= 0 {
+			continue
+		}
+		if t.places[i] = tablefile.Find(columns, n); t.places[i] < 0 && !missing {
+			name, missing = n, true
+		}
+	}
+	return name, missing
+}
+
+// unknown is the error of a name that no column has.
+func unknown(name string, columns []string) *fault.Error {
+	err := fault.New(fault.Invalid, "table.ask", fieldQuestion, "names the column %q, which the table does not have", name)
+	if near := parse.Nearest(name, columns); near != "" {
+		return err.WithRemedy("did you mean {%s}?", near)
+	}
+	return err.WithRemedy("use one of: %s", strings.Join(columns, ", "))
+}
+
+// fill returns the question for a row; "" where there is nothing to ask about, as all cells that it names are empty.
+func (t *template) fill(cells []string) string {
+	return t.Fill(func(i int) string {
+		if at := t.places[i]; at >= 0 && at < len(cells) {
+			return cells[at]
+		}
+		return ""
+	})
+}
+
+// values splits an answer into the values of the columns.
+func (a *Ask) values(answer string) ([]string, error) {
+	if a.Schema == nil {
+		return []string{strings.TrimSpace(answer)}, nil
+	}
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal([]byte(answer), &fields); err != nil {
+		return nil, fmt.Errorf("the answer is not a JSON object: %.100q", answer)
+	}
+	all := make([]string, len(a.Columns))
+	for i, c := range a.Columns {
+		v := fields[c.Name]
+		if len(v) == 0 || string(v) == "null" {
+			continue
+		}
+		if err := json.Unmarshal(v, &all[i]); err != nil { // not a text
+			all[i] = string(v)
+		}
+	}
+	return all, nil
+}

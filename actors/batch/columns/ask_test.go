@@ -1,0 +1,67 @@
+package columns
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+func TestQuestions(t *testing.T) {
+	columns := []string{"Name", "First name", "城市", " Phone "}
+	cells := []string{"Lee", "", "北京"}
+	for question, want := range map[string]string{
+		"Hello {Name}":            "Hello Lee",
+		"{城市}, {First name}!":     "北京, !",
+		"{{Name}} is {name}":      "{Name} is Lee",
+		"{First name}{phone}":     "", // nothing to ask about
+		"the same for each row":   "the same for each row",
+		`as JSON: {{"a":{Name}}}`: `as JSON: {"a":Lee}`,
+	} {
+		q, err := parseTemplate(question)
+		require.NoError(t, err, question)
+		_, missing := q.bind(columns)
+		require.False(t, missing, question)
+		require.Equal(t, want, q.fill(cells), question)
+	}
+	for _, question := range []string{"{Name", "Name}", "a {"} {
+		_, err := parseTemplate(question)
+		require.Equal(t, fault.Invalid, fault.KindOf(err), question)
+		require.NotEmpty(t, fault.RemedyOf(err))
+	}
+	q, err := parseTemplate("{Nme}")
+	require.NoError(t, err)
+	name, missing := q.bind(columns)
+	require.True(t, missing)
+	require.Equal(t, "Nme", name)
+	require.Equal(t, "did you mean {Name}?", fault.RemedyOf(unknown("Nme", columns)))
+}
+
+func TestColumns(t *testing.T) {
+	added, schema, err := ParseColumns("category: billing|technical | other; urgency: 1-5; sum: number; note; day: date; city: where it is")
+	require.NoError(t, err)
+	require.Equal(t, []tablefile.Added{{Name: "category"}, {Name: "urgency", Bare: true}, {Name: "sum", Bare: true}, {Name: "note"}, {Name: "day"}, {Name: "city"}}, added)
+	require.Equal(t, `{"type":"object","properties":{"category":{"enum":["billing","technical","other"],"type":"string"},"urgency":{"maximum":5,"minimum":1,"type":"integer"},`+
+		`"sum":{"type":"number"},"note":{"type":"string"},"day":{"format":"date","type":"string"},"city":{"description":"where it is","type":"string"}},`+
+		`"required":["category","urgency","sum","note","day","city"],"additionalProperties":false}`, string(schema))
+	again, err := ReadSchema(schema)
+	require.NoError(t, err)
+	require.Equal(t, added, again)
+
+	a := Ask{Columns: added, Schema: schema}
+	values, err := a.values(`{"category":"other","urgency":3,"note":null,"sum":1.50}`)
+	require.NoError(t, err)
+	require.Equal(t, []string{"other", "3", "1.50", "", "", ""}, values)
+	_, err = a.values("sorry")
+	require.ErrorContains(t, err, "sorry")
+	for _, text := range []string{"", ";", ": a|b"} {
+		_, _, err := ParseColumns(text)
+		require.NotEmpty(t, fault.RemedyOf(err), text)
+	}
+	for _, text := range []string{"[]", `{"type":"object"}`, `{"properties":{"a":1}}`} {
+		_, err := ReadSchema([]byte(text))
+		require.Equal(t, fault.Invalid, fault.KindOf(err), text)
+	}
+}

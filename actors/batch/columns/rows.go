@@ -1,0 +1,268 @@
+package columns
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Questions are what is asked about each row of a table.
+type Questions struct {
+	Asks   []Ask
+	Model  string // "": the default
+	System string // message of each question
+	Parameters
+
+	Key func(ask int, field string) string `json:"-"` // names the question, columns or schema of an Ask in errors; nil: as it is
+}
+
+// Named gives the error of an Ask's field the name that a person knows the field by.
+func (q *Questions) Named(ask int, err error) error {
+	if e, ok := errors.AsType[*fault.Error](err); ok && q.Key != nil && (e.Key == fieldQuestion || e.Key == fieldColumns || e.Key == fieldSchema) {
+		named := *e
+		named.Key = q.Key(ask, e.Key)
+		return &named
+	}
+	return err
+}
+
+// Fields of an Ask, as errors of this package name them.
+const (
+	fieldQuestion = "question"
+	fieldColumns  = "columns"
+	fieldSchema   = "schema"
+)
+
+// Names returns the columns that the questions name, or why one cannot be read.
+func (q *Questions) Names() (names []string, err error) {
+	all, err := q.templates()
+	for _, t := range all {
+		for _, name := range t.Names {
+			if !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names, err
+}
+
+// Warnings returns a warning for each question that names no column.
+func (q *Questions) Warnings() (warnings []string) {
+	all, _ := q.templates() // Names reports the error.
+	for i, t := range all {
+		if len(t.Names) == 0 {
+			warnings = append(warnings, fmt.Sprintf("the question %.100q names no column, so all rows get the same answer: "+
+				"write a column in single braces, like {Name}", q.Asks[i].Question))
+		}
+	}
+	return warnings
+}
+
+// Added returns all columns that are filled.
+func (q *Questions) Added() (all []tablefile.Added) {
+	for _, a := range q.Asks {
+		all = append(all, a.Columns...)
+	}
+	return all
+}
+
+// Spec is the task that asks a question.
+func (q *Questions) Spec(ask int, question string) *task.Spec {
+	s := q.Apply(&task.Spec{Prompt: question, System: q.System, Model: q.Model})
+	if schema := q.Asks[ask].Schema; schema != nil {
+		s.Format = json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(schema) + `}}`)
+	}
+	return s
+}
+
+func (q *Questions) templates() (all []template, err error) {
+	all = make([]template, len(q.Asks))
+	for i, a := range q.Asks {
+		if all[i], err = parseTemplate(a.Question); err != nil {
+			return nil, q.Named(i, err)
+		}
+	}
+	return all, nil
+}
+
+// Check refuses questions about columns that are not there.
+func (q *Questions) Check(columns []string) error {
+	all, err := q.templates()
+	if err != nil {
+		return err
+	}
+	for i := range all {
+		if name, missing := all[i].bind(columns); missing {
+			return q.Named(i, unknown(name, columns))
+		}
+	}
+	return nil
+}
+
+// Walk calls f with each row and a question for each Ask, "" where nothing is asked. It ends after the first rows rows that have a question; 0: after all.
+func (q *Questions) Walk(source *tablefile.Source, rows int, f func(row tablefile.Row, questions []string) error) error {
+	templates, err := q.templates()
+	if err != nil {
+		return err
+	}
+	var missing error
+	for with := 0; rows == 0 || with < rows; {
+		row, err := source.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		missing = nil
+		questions, asked := make([]string, len(templates)), false
+		for i := range templates {
+			if name, no := templates[i].bind(source.Columns()); no {
+				missing = q.Named(i, unknown(name, source.Columns()))
+				if source.Format != tablefile.JSONL { // there, a later row may have it
+					return missing
+				}
+			}
+			questions[i] = templates[i].fill(row.Cells)
+			asked = asked || questions[i] != ""
+		}
+		if err := f(row, questions); err != nil {
+			return err
+		}
+		if asked {
+			with++
+		}
+	}
+	return missing
+}
+
+// Answer is what came of a question. The zero value is that of one that was not asked, or has no answer yet.
+type Answer struct {
+	Text     string
+	Answered bool
+	Failure  string // why there is no answer
+	Warning  string // about Text
+
+	Incomplete bool // The Failure is an answer that was cut off or empty.
+}
+
+// AnswerOf returns the Answer of a completed task. A text that is cut off or empty is a failure,
+// because a cell must not look complete when it is not.
+func AnswerOf(text, warning string, complete bool) Answer {
+	switch {
+	case strings.TrimSpace(text) == "":
+		return Answer{Failure: cmp.Or(warning, "the answer is empty"), Incomplete: true}
+	case !complete:
+		reason := fmt.Sprintf("%s; the answer began with %.100q", cmp.Or(warning, "the answer was cut off"), text)
+		return Answer{Failure: reason, Incomplete: true}
+	}
+	return Answer{Text: text, Answered: true, Warning: warning}
+}
+
+// Failure is a cell without an answer.
+type Failure struct {
+	Column string
+	Reason string
+}
+
+// Values returns the values of the added columns of a row, with an Answer for each Ask. A column that is replaced keeps what it has where there is no answer.
+func (q *Questions) Values(columns []string, row tablefile.Row, answers []Answer) (values []string, failures []Failure) {
+	for i, a := range q.Asks {
+		answer := answers[i]
+		var all []string
+		if answer.Answered {
+			var err error
+			if all, err = a.values(answer.Text); err != nil {
+				answer.Failure = err.Error()
+			}
+		}
+		for n, c := range a.Columns {
+			v := ""
+			if all != nil {
+				v = all[n]
+			} else if at := slices.Index(columns, c.Name); at >= 0 && at < len(row.Cells) {
+				v = row.Cells[at]
+			}
+			values = append(values, v)
+		}
+		if answer.Failure != "" {
+			failures = append(failures, Failure{a.Columns[0].Name, answer.Failure})
+		}
+	}
+	return values, failures
+}
+
+// Names of the columns with the reasons of a row's failures, and with the warnings of its answers.
+const (
+	ErrorsColumn   = "errors"
+	WarningsColumn = "warnings"
+)
+
+// Notes says whether a table gets the ErrorsColumn and the WarningsColumn.
+type Notes struct{ Errors, Warnings bool }
+
+// Writer writes the rows of a table with their answers.
+type Writer struct {
+	q      *Questions
+	source *tablefile.Source
+	out    tablefile.Writer
+	notes  Notes
+}
+
+// NewWriter writes to w. columns are all that the rows of the source have.
+func (q *Questions) NewWriter(
+	w io.Writer, format string, source *tablefile.Source, columns []string, notes Notes, o tablefile.WriterOptions,
+) (*Writer, error) {
+	added := q.Added()
+	add := func(base string) {
+		name := base
+		for n := 2; slices.Contains(columns, name) || slices.ContainsFunc(added, func(a tablefile.Added) bool { return a.Name == name }); n++ {
+			name = fmt.Sprint(base, "_", n)
+		}
+		added = append(added, tablefile.Added{Name: name})
+	}
+	if notes.Errors {
+		add(ErrorsColumn)
+	}
+	if notes.Warnings {
+		add(WarningsColumn)
+	}
+	out, err := tablefile.Create(w, format, source, columns, added, o)
+	return &Writer{q, source, out, notes}, err
+}
+
+// Write writes a row with an Answer for each Ask.
+func (w *Writer) Write(row tablefile.Row, answers []Answer) error {
+	values, failures := w.q.Values(w.source.Columns(), row, answers)
+	if w.notes.Errors {
+		reasons := make([]string, len(failures))
+		for i, f := range failures {
+			reasons[i] = f.Column + ": " + f.Reason
+		}
+		values = append(values, strings.Join(reasons, "; "))
+	}
+	if w.notes.Warnings {
+		var warnings []string
+		for i, a := range answers {
+			if a.Warning != "" {
+				warnings = append(warnings, w.q.Asks[i].Columns[0].Name+": "+a.Warning)
+			}
+		}
+		values = append(values, strings.Join(warnings, "; "))
+	}
+	return w.out.Write(row, values)
+}
+
+// Close completes the file.
+func (w *Writer) Close() error { return w.out.Close() }
+
+// Wide tells whether a text has characters beyond ASCII.
+func Wide(s string) bool { return strings.ContainsFunc(s, func(r rune) bool { return r >= 0x80 }) }

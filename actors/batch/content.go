@@ -1,0 +1,408 @@
+package batch
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/result"
+	"github.com/open-autoglm/autoglm/actors/task/result/flat"
+	"github.com/open-autoglm/autoglm/actors/tenant"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Content is what a batch gives in a format: its table with the answers, or its results as rows. Of a batch that has not ended, it has the answers there are.
+type Content struct {
+	Filename string
+	Format   string
+
+	write func(w io.Writer) error
+	close func() error
+}
+
+// WriteAll writes all of it, as it goes; a workbook is in memory before.
+func (c *Content) WriteAll(w io.Writer) error { return c.write(w) }
+
+// Close ends it.
+func (c *Content) Close() error { return c.close() }
+
+const (
+	contentRows  = 256      // whose answers are read together
+	contentBytes = 4 << 20  // of their cells, as far as they are more than one
+	answersKept  = 16 << 20 // bytes of answers, for cells with the same question
+	wideLook     = 50_000   // answers that are searched for characters beyond ASCII
+)
+
+// Content opens what a batch gives; format "" is that of its input.
+func (b *Batches) Content(ctx context.Context, id, format string) (*Content, error) {
+	s, err := b.Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if format != "" && !slices.Contains(tablefile.Formats(), format) {
+		return nil, fault.New(fault.Invalid, "bulk.content", "format", "is %.40q: use %s", format, strings.Join(tablefile.Formats(), ", "))
+	}
+	if s.Header.Table == nil {
+		return b.flat(ctx, id, &s, cmp.Or(format, tablefile.JSONL)), nil
+	}
+	if s.Phase == Failed {
+		why := "its table was refused"
+		if len(s.Errors) > 0 {
+			why = s.Errors[0].Message
+		}
+		return nil, fault.New(fault.Conflict, "bulk.content", id, "the batch has no answers: %s", why)
+	}
+	q, err := s.Header.Table.questions()
+	if err != nil {
+		return nil, err
+	}
+	x := &answered{b: b, ctx: ctx, s: &s, q: q, batches: []string{id}, reaches: []uint64{s.Reach}}
+	if s.Header.Cells != "" {
+		if err := x.openCells(); err != nil {
+			return nil, err
+		}
+	}
+	t, in, err := b.o.openTable(ctx, s.Header.Input(), s.Header.Table.Sheet, s.Header.Table.Encoding, 0, booksWait)
+	if err != nil {
+		return nil, errors.Join(err, x.close())
+	}
+	x.t = t
+	format = cmp.Or(format, t.Format)
+	if format == tablefile.XLSX && t.Unpacked > bookChangeMax {
+		err := fault.New(fault.TooLarge, "bulk.content", "", "the workbook has %.0f MB when it is unpacked; the limit for workbooks that get new columns is %d MB", float64(t.Unpacked)/1e6, int(bookChangeMax/1e6)).
+			WithRemedy("get the answers as CSV or Parquet: format=csv")
+		return nil, errors.Join(err, t.Close(), x.close())
+	}
+	name := strings.TrimSuffix(in.Filename, filepath.Ext(in.Filename)) + "." + format
+	return &Content{Filename: name, Format: format, close: func() error { return errors.Join(t.Close(), x.close()) },
+		write: func(w io.Writer) error {
+			if t.books != nil {
+				return x.spool(w, format)
+			}
+			return t.cause(x.write(w, format))
+		}}, nil
+}
+
+// answered reads a table with its answers.
+type answered struct {
+	b       *Batches
+	ctx     context.Context
+	s       *State
+	q       *columns.Questions
+	t       *openTable
+	head    cellsHead
+	batches []string      // this one, and those that it retries
+	reaches []uint64      // State.Reach of each of them
+	notes   columns.Notes // that the retried batches need
+	cells   *cellsReader  // nil: nothing is asked yet
+	kept    answers
+}
+
+// openCells opens the file that says which line answers which cell.
+func (x *answered) openCells() (err error) {
+	x.cells, x.head, err = x.b.openCells(x.ctx, x.s.Header.Cells)
+	if err != nil {
+		return err
+	}
+	for _, older := range x.head.Batches {
+		older = tenant.Beside(x.batches[0], older)
+		x.batches = append(x.batches, older)
+		s, err := x.b.Get(x.ctx, older)
+		deleted := fault.KindOf(err) == fault.NotFound
+		if err != nil && !deleted {
+			return errors.Join(err, x.close())
+		}
+		x.reaches = append(x.reaches, s.Reach)
+		x.notes.Errors = x.notes.Errors || deleted || s.Incomplete > 0
+		x.notes.Warnings = x.notes.Warnings || s.Warned > 0
+	}
+	return nil
+}
+
+func (x *answered) close() error {
+	if x.cells == nil {
+		return nil
+	}
+	return x.cells.file.Close()
+}
+
+// spool writes to a temporary file first, so that the place of a workbook does not wait for a slow client.
+func (x *answered) spool(w io.Writer, format string) error {
+	f, err := os.CreateTemp(x.b.o.Dir, "content-*")
+	if err != nil {
+		return noSpace(x.b.o.Dir, err)
+	}
+	defer func() {
+		_ = f.Close()
+		_ = os.Remove(f.Name())
+	}()
+	err = x.t.cause(x.write(f, format))
+	x.t.leave()
+	if err == nil {
+		_, err = f.Seek(0, io.SeekStart)
+	}
+	if err == nil {
+		_, err = io.Copy(w, f)
+	}
+	return err
+}
+
+func (x *answered) write(w io.Writer, format string) error {
+	columns := x.head.Columns
+	if x.cells == nil {
+		columns = x.t.Columns()
+	}
+	mark := false
+	if format == tablefile.CSV {
+		var err error
+		if mark, err = x.marked(); err != nil {
+			return err
+		}
+	}
+	notes, err := x.neededNotes()
+	if err != nil {
+		return err
+	}
+	out, err := x.q.NewWriter(w, format, x.t.Source, columns, notes, tablefile.WriterOptions{Mark: mark})
+	if err != nil {
+		return err
+	}
+	var chunk []asked
+	size := 0
+	err = x.q.Walk(x.t.Source, x.s.Header.Table.Rows, func(row tablefile.Row, questions []string) error {
+		a := asked{row: row, cells: make([]cell, len(questions)), reasons: make([]string, len(questions))}
+		for i, q := range questions {
+			if x.cells != nil {
+				var err error
+				if a.cells[i], err = x.cells.next(); err != nil {
+					return fault.New(fault.Corrupt, "bulk.content", x.s.Header.Cells, "does not fit the table: %w", err)
+				}
+			}
+			if a.cells[i].refused {
+				a.reasons[i] = fault.Sentence(x.q.Spec(i, q).Validate())
+			}
+		}
+		chunk = append(chunk, a)
+		for _, c := range row.Cells {
+			size += len(c)
+		}
+		if len(chunk) < contentRows && size < contentBytes {
+			return nil
+		}
+		err := x.flush(out, chunk)
+		chunk, size = chunk[:0], 0
+		return err
+	})
+	if err == nil {
+		err = x.flush(out, chunk)
+	}
+	return errors.Join(err, out.Close())
+}
+
+// neededNotes returns the columns that the table needs for failures and warnings. For a table of an
+// earlier version it reads the answers: otherwise an incomplete one would leave an empty cell
+// without a reason.
+func (x *answered) neededNotes() (notes columns.Notes, err error) {
+	_, _, failed := x.s.Counts()
+	notes = columns.Notes{Errors: x.notes.Errors || failed+x.s.Incomplete+x.head.Refused > 0, Warnings: x.notes.Warnings || x.s.Warned > 0}
+	for batch := 0; batch < len(x.reaches) && !x.head.Counted && !notes.Errors && err == nil; batch++ {
+		notes.Errors, err = x.anyAnswer(batch, x.reaches[batch], func(a columns.Answer) bool { return a.Incomplete })
+	}
+	return notes, err
+}
+
+// asked is a row whose answers are read with those of others.
+type asked struct {
+	row     tablefile.Row
+	cells   []cell
+	reasons []string
+}
+
+func (x *answered) flush(out *columns.Writer, chunk []asked) error {
+	var cells []cell
+	for _, a := range chunk {
+		cells = append(cells, a.cells...)
+	}
+	found, err := x.load(cells)
+	if err != nil {
+		return err
+	}
+	for _, a := range chunk {
+		all := make([]columns.Answer, len(a.cells))
+		for i, c := range a.cells {
+			switch {
+			case c.refused:
+				all[i].Failure = a.reasons[i]
+			case c.line >= 0:
+				all[i] = found[c]
+			}
+		}
+		if err := out.Write(a.row, all); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// load returns the answers to cells.
+func (x *answered) load(cells []cell) (map[cell]columns.Answer, error) {
+	found := make(map[cell]columns.Answer, len(cells))
+	var missing []cell
+	for _, c := range cells {
+		if _, ok := found[c]; ok || c.line < 0 || c.refused {
+			continue
+		}
+		a, ok := x.kept.get(c)
+		if !ok && c.batch == 0 && uint64(c.line) >= x.s.Reach { // it is no task
+			a, ok = answerOf(&task.Record{}, x.s.Phase.Final()), true
+		}
+		if found[c] = a; !ok {
+			missing = append(missing, c)
+		}
+	}
+	ids := make([]string, len(missing))
+	for i, c := range missing {
+		ids[i] = LineID(x.batches[c.batch], uint64(c.line))
+	}
+	recs, err := x.b.records(x.ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	for i, c := range missing {
+		a := answerOf(&recs[i], x.s.Phase.Final())
+		if c.batch > 0 && recs[i].State == task.None {
+			a = columns.Answer{Failure: "the answer was deleted with " + tenant.Bare(x.batches[c.batch])}
+		}
+		found[c] = a
+		x.kept.put(c, a)
+	}
+	return found, nil
+}
+
+// answerOf is what a line brought; ended: there will be no more.
+func answerOf(r *task.Record, ended bool) columns.Answer {
+	switch {
+	case r.State == task.Completed:
+		return columns.AnswerOf(r.Text(), r.Warning(), r.Incomplete() == "")
+	case r.State.Final() && r.Error != nil:
+		return columns.Answer{Failure: r.Error.Text()}
+	case r.State.Final():
+		return columns.Answer{Failure: r.State.String()}
+	case ended:
+		return columns.Answer{Failure: "the batch ended before it was asked"}
+	}
+	return columns.Answer{}
+}
+
+// marked tells whether CSV begins with a byte order mark: the table, or an answer, has characters beyond ASCII.
+func (x *answered) marked() (bool, error) {
+	if x.head.Wide {
+		return true, nil
+	}
+	return x.anyAnswer(0, min(x.s.Reach, wideLook), func(a columns.Answer) bool { return columns.Wide(a.Text) })
+}
+
+// anyAnswer reports whether match is true for one of the first lines of x.batches[batch].
+func (x *answered) anyAnswer(batch int, lines uint64, match func(columns.Answer) bool) (bool, error) {
+	for from := uint64(0); from < lines; from += contentRows {
+		var cells []cell
+		for n := from; n < min(lines, from+contentRows); n++ {
+			cells = append(cells, cell{batch: batch, line: int64(n)})
+		}
+		found, err := x.load(cells)
+		if err != nil {
+			return false, err
+		}
+		for _, a := range found {
+			if match(a) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// answers keeps some of the newest ones. The zero value is ready.
+type answers struct {
+	young, old map[cell]columns.Answer
+	size       int // of young
+}
+
+func (a *answers) get(c cell) (columns.Answer, bool) {
+	v, ok := a.young[c]
+	if !ok {
+		if v, ok = a.old[c]; ok {
+			a.put(c, v)
+		}
+	}
+	return v, ok
+}
+
+func (a *answers) put(c cell, v columns.Answer) {
+	if a.young == nil || a.size > answersKept/2 {
+		a.young, a.old, a.size = map[cell]columns.Answer{}, a.young, 0
+	}
+	a.young[c] = v
+	a.size += 100 + len(v.Text) + len(v.Failure) + len(v.Warning) // with the map's own
+}
+
+// flat gives the results of a batch without a table.
+func (b *Batches) flat(ctx context.Context, id string, s *State, format string) *Content {
+	nothing := func() error { return nil }
+	return &Content{Filename: tenant.Bare(id) + "." + format, Format: format, close: nothing, write: func(w io.Writer) error {
+		put, end, err := flatWriter(w, format)
+		if err != nil {
+			return err
+		}
+		for from := uint64(0); from < s.Reach && err == nil; from += contentRows {
+			var ids []string
+			for n := from; n < min(s.Reach, from+contentRows); n++ {
+				ids = append(ids, LineID(id, n))
+			}
+			var recs []task.Record
+			recs, err = b.records(ctx, ids)
+			for i := range recs {
+				if err == nil && recs[i].State.Final() {
+					r := result.Of(tenant.Bare(ids[i]), &recs[i], false)
+					err = put(&r)
+				}
+			}
+		}
+		return errors.Join(err, end())
+	}}
+}
+
+// flatWriter writes results in a format.
+func flatWriter(w io.Writer, format string) (put func(*result.Result) error, end func() error, err error) {
+	switch format {
+	case tablefile.JSONL:
+		out := bufio.NewWriter(w)
+		return func(r *result.Result) error {
+			b, err := r.Line()
+			if err == nil {
+				_, err = out.Write(append(b, '\n'))
+			}
+			return err
+		}, out.Flush, nil
+	case tablefile.Parquet:
+		p := flat.NewParquet(w)
+		return func(r *result.Result) error { row := flat.Of(r); return p.Write(&row) }, p.Close, nil
+	case tablefile.CSV:
+		c := flat.NewCSV(w)
+		return func(r *result.Result) error { row := flat.Of(r); return c.Write(&row) }, c.Flush, c.Header()
+	}
+	out, err := tablefile.Create(w, format, &tablefile.Source{}, flat.Columns(), nil, tablefile.WriterOptions{})
+	return func(r *result.Result) error {
+		row := flat.Of(r)
+		return out.Write(tablefile.Row{Cells: row.Texts()}, nil)
+	}, func() error { return out.Close() }, err
+}

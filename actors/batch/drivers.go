@@ -1,0 +1,176 @@
+package batch
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/open-autoglm/autoglm/actors/entity"
+	"github.com/open-autoglm/autoglm/actors/entity/driver"
+	"github.com/open-autoglm/autoglm/actors/file"
+	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
+	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/cluster"
+	"github.com/open-autoglm/autoglm/persistence"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Router is what batches need of the cluster; *cluster.Router is one.
+type Router interface {
+	Ask(ctx context.Context, key persistence.Key, msg any) (any, error)
+	Create(ctx context.Context, writes []persistence.Write) []error
+	Read(ctx context.Context, key persistence.Key, after uint64) (persistence.Log, error)
+	ReadAll(ctx context.Context, shard int, keys []persistence.Key) ([]persistence.Log, error)
+	Scan(ctx context.Context, shard int, index string, from, to []byte, limit int) (cluster.Page, error)
+	Newest(ctx context.Context, index string, from []byte, limit int, keep func(cluster.IndexRow) bool) ([]cluster.IndexRow, error)
+	Watch(key persistence.Key) (<-chan struct{}, func())
+	ShardOf(key persistence.Key) int
+	Shards() int
+}
+
+// Files are where inputs come from and outputs go; *file.Library is one.
+type Files interface {
+	Put(ctx context.Context, o file.PutOptions, r io.Reader) (file.Info, error)
+	Get(ctx context.Context, id string) (file.Info, error)
+	Open(ctx context.Context, id string, offset int64) (io.ReadCloser, file.Info, error)
+	Register(ctx context.Context, in file.Info) error
+	Forget(ctx context.Context, id string) error
+	Delete(ctx context.Context, id string) error
+
+	OpenRandom(ctx context.Context, id string) (*file.Random, file.Info, error)
+	PutInner(ctx context.Context, key string, r io.Reader) (file.Info, error)
+	DeleteInner(ctx context.Context, key string) error
+}
+
+// Options of Batches. All are needed but Hooks, Post, Counted, Ended and Tables.
+type Options struct {
+	Router     Router
+	Files      Files
+	Tasks      *entity.Kind[task.Record, task.Fact]
+	Submit     func(ctx context.Context, lines []*task.Submit) []error    // makes them tasks; the same ones again are harmless
+	Served     func(ctx context.Context, endpoint string) error           // refuses an endpoint that no engine serves
+	Rules      func(ctx context.Context) func(*task.Spec) error           // refuse a valid task that could only fail in this cluster
+	Admit      func(callbackURL string) error                             // refuses one that Post may never use; nil: all
+	Post       func(ctx context.Context, d callback.Delivery) error       // nil: nobody is told
+	Next       func(try int, err error) (wait time.Duration, giveUp bool) // after a failed Post
+	Counted    func(outcome string, lines uint64)                         // lines that ended, or never were; nil: nobody counts
+	Ended      func(status string)                                        // of a batch; nil: nobody counts
+	Hooks      []string                                                   // URLs that hear of every batch
+	Dir        string                                                     // for temporary files
+	Window     int                                                        // lines of one batch that are created and have not ended
+	DriversMax int                                                        // batches driven at once on this node; the others wait
+	Now        func() time.Time
+	Log        *slog.Logger
+
+	Tables func(*Table) error // refuses a table while not all nodes know its fields; nil: they do
+
+	books chan struct{} // full: as many workbooks are in memory as may be
+	tuned *atomic.Pointer[tuning]
+}
+
+// Batches drives the batches whose shards this node owns, and is how clients reach all of them. It is safe for many goroutines.
+type Batches struct {
+	o    Options
+	kind *entity.Kind[State, Fact]
+	jobs *driver.Pool
+
+	ctx     context.Context // of webhooks
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+	mu      sync.Mutex
+	telling *callback.Slots
+}
+
+// tuning is what can change while batches run.
+type tuning struct {
+	hooks  []string
+	window int
+}
+
+// Tune replaces Hooks, Window and DriversMax of the Options. Batches that have ended keep the hooks that they had then, and lines that are open stay open.
+func (b *Batches) Tune(hooks []string, window, driversMax int) {
+	b.o.tuned.Store(&tuning{slices.Clone(hooks), window})
+	b.jobs.SetMax(driversMax)
+}
+
+// New makes the batches of a node.
+func New(o Options) *Batches {
+	o.books = make(chan struct{}, booksMax)
+	o.tuned = new(atomic.Pointer[tuning])
+	b := &Batches{o: o, telling: callback.NewSlots(tellingMax, tellEach)}
+	b.ctx, b.cancel = context.WithCancel(context.Background())
+	b.jobs = driver.New(driver.Options{Kind: KindName, Log: o.Log, Work: func(ctx context.Context, j *driver.Job) error {
+		return (&worker{Options: &b.o, Job: j}).run(ctx)
+	}})
+	b.Tune(o.Hooks, o.Window, o.DriversMax)
+	b.kind = newKind(b)
+	return b
+}
+
+// Kind is to be registered with the cluster.
+func (b *Batches) Kind() cluster.Kind { return b.kind.Register() }
+
+// Start begins to drive the batches.
+func (b *Batches) Start() { b.jobs.Start() }
+
+// Stop ends all drivers and webhooks and returns when they have ended. It is safe to call twice. Batches go on where they were.
+func (b *Batches) Stop() {
+	b.mu.Lock()
+	b.cancel()
+	b.telling.Drop()
+	b.mu.Unlock()
+	b.jobs.Stop()
+	b.wg.Wait()
+}
+
+// worker works for one batch under one epoch.
+type worker struct {
+	*Options
+	*driver.Job
+
+	quiet    time.Time     // no line has ended since; see look
+	patience time.Duration // until a recount
+}
+
+// run does what the batch's phase asks for until that is final, or nothing is left to do.
+func (d *worker) run(ctx context.Context) error {
+	for {
+		s, err := d.get(ctx)
+		if fault.KindOf(err) == fault.NotFound {
+			return nil // it was deleted
+		}
+		if err != nil || !s.busy() {
+			return err
+		}
+		switch s.Phase {
+		case Expanding:
+			err = d.expand(ctx, s)
+		case Validating:
+			err = d.validate(ctx, s)
+		case InProgress:
+			err = d.work(ctx, s)
+		case Expiring, Cancelling:
+			err = d.windDown(ctx, s)
+		case Finalizing:
+			err = d.finish(ctx, s)
+		}
+		if err != nil {
+			return fmt.Errorf("batch %s: %w", s.Phase, err)
+		}
+		d.Succeeded()
+	}
+}
+
+func (d *worker) get(ctx context.Context) (State, error) {
+	return entity.Answer[State](d.Router.Ask(ctx, Key(d.ID), Get{}))
+}
+
+// report says what was found, and returns what is true now.
+func (d *worker) report(ctx context.Context, f Fact, from *Progress) (State, error) {
+	return entity.Answer[State](d.Router.Ask(ctx, Key(d.ID), Report{Epoch: d.Epoch, From: from, Fact: f}))
+}

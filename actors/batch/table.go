@@ -1,0 +1,262 @@
+package batch
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/file"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Table is what a batch asks about the rows of a table, as its client says it.
+type Table struct {
+	Questions []Question `json:"questions" doc:"What is asked about each row."`
+	Model     string     `json:"model,omitempty" required:"false" doc:"Default: the default model."`
+	System    string     `json:"system,omitempty" required:"false" doc:"System message of each question."`
+	Rows      int        `json:"rows,omitempty" required:"false" minimum:"0" doc:"Ask only about the first rows that have a question, as a preview. 0: all."`
+	Sheet     string     `json:"sheet,omitempty" required:"false" doc:"Sheet of a workbook. Default: the first one."`
+	Encoding  string     `json:"encoding,omitempty" required:"false" doc:"Character set of a text file, like gb18030. Default: it is detected."`
+	columns.Parameters
+}
+
+// Question is asked about each row. Its answer fills one column, or those of Columns or Schema.
+type Question struct {
+	Question string          `json:"question" doc:"{Name} stands for the cell in that column; {{ and }} are braces."`
+	Column   string          `json:"column,omitempty" required:"false" doc:"Column that gets the answer."`
+	Columns  string          `json:"columns,omitempty" required:"false" doc:"Columns that one answer fills, like 'topic: billing|other; urgency: 1-5', instead of column."`
+	Schema   json.RawMessage `json:"schema,omitempty" required:"false" doc:"JSON schema of an object, whose properties are columns, instead of column."`
+}
+
+// Limits of a Table.
+const (
+	questionsMax  = 100
+	columnNameMax = 255 // bytes of a new column's name
+)
+
+// text is the same for equal tables.
+func (t *Table) text() string {
+	b, _ := json.Marshal(t) // plain data, and JSON that was read
+	return string(b)
+}
+
+// questions reads what is asked. Errors name the fields of the request.
+func (t *Table) questions() (*columns.Questions, error) {
+	bad := func(key, format string, args ...any) *fault.Error {
+		return fault.New(fault.Invalid, "bulk.table", key, format, args...)
+	}
+	switch {
+	case len(t.Questions) == 0:
+		return nil, bad("table.questions", "is empty").WithRemedy(`ask something about each row: [{"column":"country","question":"Country of {City}"}]`)
+	case len(t.Questions) > questionsMax:
+		return nil, bad("table.questions", "has %d questions; the limit is %d", len(t.Questions), questionsMax)
+	case t.Rows < 0:
+		return nil, bad("table.rows", "is %d: use 0 for all rows, or a positive number", t.Rows)
+	}
+	at := func(ask int, field string) string { return fmt.Sprintf("table.questions[%d].%s", ask, field) }
+	q := &columns.Questions{Model: t.Model, System: t.System, Parameters: t.Parameters, Key: at}
+	var names []string
+	for i, x := range t.Questions {
+		a := columns.Ask{Question: x.Question}
+		ways := 0
+		for _, given := range []bool{x.Column != "", x.Columns != "", len(x.Schema) > 0} {
+			if given {
+				ways++
+			}
+		}
+		var err error
+		switch {
+		case x.Question == "":
+			err = bad(at(i, "question"), "is missing")
+		case ways != 1:
+			err = bad(at(i, "column"), "is missing, or there are several of column, columns and schema").WithRemedy("use one of them: it names the columns that the answer fills")
+		case x.Column != "":
+			a.Columns = []tablefile.Added{{Name: x.Column}}
+		case x.Columns != "":
+			a.Columns, a.Schema, err = columns.ParseColumns(x.Columns)
+		default:
+			a.Schema = x.Schema
+			a.Columns, err = columns.ReadSchema(x.Schema)
+		}
+		if err != nil {
+			return nil, q.Named(i, err)
+		}
+		for _, c := range a.Columns {
+			if c.Name == "" || len(c.Name) > columnNameMax {
+				return nil, bad(at(i, "column"), "is %.40q: use a name with 1 to %d bytes", c.Name, columnNameMax)
+			}
+			if slices.Contains(names, c.Name) {
+				return nil, bad(at(i, "column"), "is %q, which another question fills, too", c.Name).WithRemedy("use another name")
+			}
+			names = append(names, c.Name)
+		}
+		q.Asks = append(q.Asks, a)
+		if err := q.Spec(i, "x").Validate(); err != nil {
+			return nil, err
+		}
+	}
+	_, err := q.Names()
+	return q, err
+}
+
+// Limits of workbooks. To read one takes tens of megabytes and some seconds. To change one takes 22 times its unpacked size: it is in memory then.
+const (
+	bookPackedMax   = 50e6  // bytes of a workbook
+	bookUnpackedMax = 200e6 // bytes of the files in it
+	bookChangeMax   = 30e6  // bytes of the files in one that is returned with the answers
+	booksMax        = 1     // open at once, on a node
+	booksWait       = 30 * time.Second
+)
+
+// openTable is a table in a stored file.
+type openTable struct {
+	*tablefile.Source
+	stored *file.Random
+	books  chan struct{} // nil: it is no workbook
+}
+
+// openTable opens a table. most bounds how long a workbook waits for the memory that others have; 0: as long as ctx.
+func (o *Options) openTable(ctx context.Context, id, sheetName, encoding string, detectMax int64, most time.Duration) (*openTable, file.Info, error) {
+	r, in, err := o.Files.OpenRandom(ctx, id)
+	if err != nil {
+		return nil, in, err
+	}
+	t := &openTable{stored: r}
+	if in.Bytes == 0 {
+		return nil, in, fault.New(fault.Invalid, "bulk.table", in.Filename, "is empty").WithRemedy("upload a CSV, TSV, JSON Lines, XLSX or Parquet file")
+	}
+	t.Source, err = tablefile.OpenFile(r, in.Filename, tablefile.Options{Sheet: sheetName, Encoding: encoding, DetectMax: detectMax, Dir: o.Dir, PackedMax: bookPackedMax, UnpackedMax: bookUnpackedMax,
+		Load: func() error {
+			var late <-chan time.Time
+			if most > 0 {
+				timer := time.NewTimer(most)
+				defer timer.Stop()
+				late = timer.C
+			}
+			select {
+			case o.books <- struct{}{}:
+				t.books = o.books
+				return nil
+			case <-late:
+				return fault.New(fault.Overloaded, "bulk.table", "", "the node reads another workbook, and loads at most %d at once", booksMax).WithRemedy("try again later, or save the sheet as CSV or Parquet")
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}})
+	if err != nil {
+		err = t.cause(err)
+		t.leave()
+		return nil, in, err
+	}
+	return t, in, nil
+}
+
+// cause returns why the stored file could not be read, where that is behind an error about the table.
+func (t *openTable) cause(err error) error {
+	if err == nil {
+		return nil
+	}
+	return cmp.Or(t.stored.Err(), err)
+}
+
+func (t *openTable) leave() {
+	if t.books != nil {
+		<-t.books
+		t.books = nil
+	}
+}
+
+// Close ends it.
+func (t *openTable) Close() error {
+	defer t.leave()
+	return t.Source.Close()
+}
+
+// checkTable refuses a table that cannot be read, and questions about columns that it does not have. Of JSON Lines only later rows may tell.
+func (b *Batches) checkTable(ctx context.Context, h *Header) error {
+	q, err := h.Table.questions()
+	if err != nil {
+		return err
+	}
+	t, _, err := b.o.openTable(ctx, h.InputFile, h.Table.Sheet, h.Table.Encoding, previewDetect, booksWait)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	if t.Format == tablefile.JSONL {
+		return nil
+	}
+	return q.Check(t.Columns())
+}
+
+// Preview is the start of a table.
+type Preview struct {
+	Format  string     `json:"format" enum:"csv,tsv,jsonl,xlsx,parquet"`
+	Sheet   string     `json:"sheet,omitempty" required:"false" doc:"Of a workbook: the sheet with these rows."`
+	Sheets  []string   `json:"sheets,omitempty" required:"false" doc:"Names of all sheets of a workbook."`
+	Columns []string   `json:"columns"`
+	Rows    [][]string `json:"rows" doc:"Cells as texts, in the order of the columns. Long cells are cut."`
+}
+
+// Limits of a Preview.
+const (
+	PreviewRows   = 20 // unless a client says how many
+	PreviewMax    = 1000
+	previewCell   = 1000     // characters
+	previewBytes  = 2 << 20  // of cells; then it ends
+	previewDetect = 16 << 20 // bytes that are searched for characters beyond ASCII
+)
+
+// Preview reads the first rows of a table in a file.
+func (b *Batches) Preview(ctx context.Context, id string, rows int, sheetName, encoding string) (*Preview, error) {
+	if rows < 0 || rows > PreviewMax {
+		return nil, fault.New(fault.Invalid, "bulk.preview", "rows", "is %d: use 0 to %d", rows, PreviewMax)
+	}
+	t, _, err := b.o.openTable(ctx, id, sheetName, encoding, previewDetect, booksWait)
+	if err != nil {
+		return nil, err
+	}
+	defer t.Close()
+	p := &Preview{Format: t.Format, Sheet: t.Sheet, Sheets: t.Sheets, Rows: [][]string{}}
+	for size := 0; len(p.Rows) < rows && size < previewBytes; {
+		row, err := t.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, t.cause(err)
+		}
+		cells := make([]string, len(row.Cells))
+		for i, c := range row.Cells {
+			cells[i] = cut(c, previewCell)
+			size += len(cells[i])
+		}
+		p.Rows = append(p.Rows, cells)
+	}
+	p.Columns = slices.Clone(t.Columns())
+	for i, cells := range p.Rows {
+		p.Rows[i] = append(cells, make([]string, max(0, len(p.Columns)-len(cells)))...)
+	}
+	return p, nil
+}
+
+// cut shortens a text to so many characters.
+func cut(s string, most int) string {
+	if len(s) <= most {
+		return s
+	}
+	n := 0
+	for i := range s {
+		if n++; n > most {
+			return s[:i] + "…"
+		}
+	}
+	return s
+}

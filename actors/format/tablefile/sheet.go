@@ -1,0 +1,281 @@
+// Package tablefile reads tables of any usual format and writes them again with more columns.
+//
+//	file ──► Open ──► Row, Row, Row … ──► Writer ──► the same rows, with the values of new or replaced columns
+//
+// Where the format stays the same, a row is written as it was read: types of Parquet, nested JSON, and formats, formulas and other sheets of a workbook stay.
+// Text, JSON Lines and Parquet need the memory of one row, or of one group of rows; a workbook is in memory.
+//
+// Left to others: what the new values are.
+package tablefile
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/open-autoglm/autoglm/actors/format/textio"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Formats of tables.
+const (
+	CSV     = "csv"
+	TSV     = "tsv"
+	JSONL   = "jsonl"
+	XLSX    = "xlsx"
+	Parquet = "parquet"
+)
+
+// Formats returns all formats.
+func Formats() []string { return []string{CSV, TSV, JSONL, XLSX, Parquet} }
+
+// FormatOf is the format that a file's name stands for; "" where it stands for none.
+func FormatOf(name string) string {
+	ext := strings.ToLower(strings.TrimPrefix(filepath.Ext(name), "."))
+	if format, ok := map[string]string{"txt": CSV, "tab": TSV, "ndjson": JSONL, "json": JSONL, "xlsm": XLSX, "pq": Parquet}[ext]; ok {
+		return format
+	}
+	if slices.Contains(Formats(), ext) {
+		return ext
+	}
+	return ""
+}
+
+// Row is one row. Its cells are texts, in the order of the columns; an empty one is "".
+type Row struct {
+	Cells []string
+	raw   any // how the format that it was read from has it
+}
+
+// Find returns the place of a column, -1 where there is none. A name may differ in case and in blanks around it.
+func Find(columns []string, name string) int {
+	if i := slices.Index(columns, name); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(columns, func(c string) bool { return strings.EqualFold(strings.TrimSpace(c), strings.TrimSpace(name)) })
+}
+
+// Cell returns the cell in a column that Find finds.
+func (r Row) Cell(columns []string, name string) string {
+	if i := Find(columns, name); i >= 0 && i < len(r.Cells) {
+		return r.Cells[i]
+	}
+	return ""
+}
+
+// Reader reads a table. io.EOF ends its rows.
+type Reader interface {
+	// Columns are the names, in order. In JSON each row may add some.
+	Columns() []string
+	Next() (Row, error)
+	Close() error
+}
+
+// Options say what a file does not say by itself.
+type Options struct {
+	Encoding string // of text; "": it is detected
+	Sheet    string // of a workbook; "": the first one
+
+	Flags       bool  // errors name Encoding and Sheet as flags of a command, else as fields of a request
+	DetectMax   int64 // bytes of a text that are searched for characters beyond ASCII, which tell its charset; 0: all
+	PackedMax   int64 // bytes of a workbook
+	UnpackedMax int64 // bytes of the files in a workbook; with one of both 0, a workbook has no limits
+
+	Load func() error // is called before a workbook is loaded into memory; may be nil
+	Dir  string       // for temporary files; "": that of the system
+}
+
+// option is how a person gives an option.
+func (o Options) option(name string) string {
+	if o.Flags {
+		return "--" + name
+	}
+	return name + ":"
+}
+
+// File is what a table is read from; *os.File is one.
+type File interface {
+	io.ReadSeekCloser
+	io.ReaderAt
+}
+
+// Source is a table in a file.
+type Source struct {
+	Reader
+	Format    string
+	Sheet     string   // of a workbook: the one that is read
+	Sheets    []string // of a workbook
+	Unpacked  int64    // bytes of the files in a workbook, where it has limits
+	file      File
+	dir       string
+	separator byte
+}
+
+const headMax = 64 << 10 // bytes that tell a file's format
+
+// Open opens the table in a file, which must not change while it is read.
+func Open(path string, o Options) (*Source, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fault.New(fault.Invalid, "sheet.open", path, "cannot be opened: %w", errors.Unwrap(err)).WithRemedy("check the name of the file")
+	}
+	return OpenFile(f, path, o)
+}
+
+// OpenFile is Open of a file that is open, which the Source closes, also after an error. name is for errors.
+func OpenFile(f File, name string, o Options) (*Source, error) {
+	var s *Source
+	err := whole(func() (err error) {
+		s, err = open(f, name, o)
+		return err
+	})
+	if err != nil {
+		_ = f.Close() // it was read only
+		return nil, err
+	}
+	return s, nil
+}
+
+func open(f File, path string, o Options) (*Source, error) {
+	head := make([]byte, headMax)
+	n, err := io.ReadFull(f, head)
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, unread(path, "cannot be read", err)
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return nil, unread(path, "cannot be read twice", err)
+	}
+	s := &Source{file: f, dir: o.Dir}
+	packed := textio.PackedAs(head[:n])
+	switch {
+	case strings.HasPrefix(packed.Name, "an Excel workbook"):
+		s.Format = XLSX
+		err = s.readWorkbook(path, o)
+	case packed.Name == "a Parquet file":
+		s.Format = Parquet
+		s.Reader, err = readParquet(f)
+	case packed.Sheet:
+		err = fault.New(fault.Invalid, "sheet.open", path, "cannot be read, because it is %s", packed.Name).WithRemedy("save it as an Excel workbook (.xlsx) or as CSV")
+	case packed.Name != "":
+		err = fmt.Errorf("it is not a table, but %s", packed.Name)
+	default:
+		err = s.readText(f, o)
+	}
+	if err != nil {
+		if _, ok := errors.AsType[*fault.Error](err); !ok {
+			err = fault.New(fault.Invalid, "sheet.open", path, "cannot be read as a table: %w", err).
+				WithRemedy("use CSV, TSV, JSON Lines, XLSX or Parquet")
+		}
+		return nil, err
+	}
+	return s, nil
+}
+
+// Next returns the next row; io.EOF ends them.
+func (s *Source) Next() (row Row, err error) {
+	err = whole(func() (err error) {
+		row, err = s.Reader.Next()
+		return err
+	})
+	return row, err
+}
+
+// whole runs f. Libraries for packed formats may panic where a file is damaged.
+func whole(f func() error) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fault.New(fault.Invalid, "sheet.read", "", "the file is damaged: %v", r).WithRemedy("save it again")
+		}
+	}()
+	return f()
+}
+
+// unread is the error of a file. One that says what it is itself, like a storage that is away for a while, keeps its kind.
+func unread(path, what string, err error) error {
+	if _, ok := errors.AsType[*fault.Error](err); ok {
+		return err
+	}
+	return fault.New(fault.Invalid, "sheet.open", path, what+": %w", err)
+}
+
+// Added is a column that a Writer fills. One whose name the table has is replaced.
+type Added struct {
+	Name string
+	Bare bool // its values are JSON numbers or booleans, not texts
+}
+
+// Writer writes the rows of a Source with the values of added columns. Close completes the file.
+type Writer interface {
+	// Write writes a row. Values are in the order of the added columns.
+	Write(row Row, values []string) error
+	Close() error
+}
+
+// WriterOptions say what a text file is like.
+type WriterOptions struct {
+	Mark bool // begin with a byte order mark, by which Excel knows UTF-8
+}
+
+// layout tells where the values of added columns go.
+type layout struct {
+	names  []string // of all columns
+	places []int    // of each added column
+	added  []Added
+}
+
+func layoutOf(columns []string, added []Added) layout {
+	l := layout{names: slices.Clone(columns), added: added}
+	for _, a := range added {
+		at := slices.Index(l.names, a.Name)
+		if at < 0 {
+			at = len(l.names)
+			l.names = append(l.names, a.Name)
+		}
+		l.places = append(l.places, at)
+	}
+	return l
+}
+
+// cells returns the row with its values.
+func (l *layout) cells(row Row, values []string) []string {
+	cells := make([]string, len(l.names))
+	copy(cells, row.Cells)
+	for i, at := range l.places {
+		cells[at] = values[i]
+	}
+	return cells
+}
+
+// bare tells whether the values of a column are numbers or booleans.
+func (l *layout) bare(column int) bool {
+	at := slices.Index(l.places, column)
+	return at >= 0 && l.added[at].Bare
+}
+
+// Create returns a writer to w for the rows of s. columns are all that its rows have.
+func Create(w io.Writer, format string, s *Source, columns []string, added []Added, o WriterOptions) (Writer, error) {
+	l := layoutOf(columns, added)
+	switch {
+	case format == XLSX && s.Format == XLSX:
+		return editWorkbook(w, s, l)
+	case format == XLSX:
+		return newWorkbook(w, s.dir, l)
+	case format == Parquet:
+		return newParquet(w, s, l)
+	case format == JSONL:
+		return &jsonWriter{w: bufio.NewWriter(w), l: l}, nil
+	}
+	separator := byte(',')
+	switch {
+	case format == TSV:
+		separator = '\t'
+	case s.Format == CSV && s.separator != 0:
+		separator = s.separator
+	}
+	return newText(w, separator, l, o)
+}
