@@ -5,37 +5,70 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// TestLayers: imports go only to the right: cmd → node → actors → cluster → persistence, and in actors: dispatch → queue → tasks → task, driver.
-func TestLayers(t *testing.T) {
-	rank := map[string]int{"persistence": 0, "cluster": 1, "actors": 2, "node": 3, "cmd": 4}
-	inside := map[string]int{"actors/entity/driver": 1, "actors/task": 1, "actors/pipeline/taskactor": 2, "actors/pipeline/queue": 3, "actors/pipeline/dispatch": 4} // 0: anywhere
-	part := func(path string) int {
-		p := strings.SplitN(path, "/", 3)
-		return inside[strings.Join(p[:min(2, len(p))], "/")]
+const modulePrefix = "github.com/open-autoglm/autoglm/"
+
+// layers lists the parts of the project from the bottom to the top. A package belongs to the longest
+// entry that is a prefix of its path. It can import its own entry and the entries of lower rows.
+var layers = [][]string{
+	{"persistence"},
+	{"cluster"},
+	{"actors/format", "actors/outbound", "actors/tenant"},
+	{"actors/broker", "actors/supervise"},
+	{"actors/entity", "actors/task", "actors/metrics"},
+	{"actors/outbound/fetch", "actors/gate", "actors/file", "actors/admin/apikey", "actors/admin/audit"},
+	{"actors/sink", "actors/schedule", "actors/quota", "actors/batch/columns"},
+	{"actors/feed"},
+	{"actors/pipeline/taskactor"},
+	{"actors/pipeline/queue", "actors/pipeline/callback"},
+	{"actors/pipeline/dispatch"},
+	{"actors/engine"},
+	{"actors/tool"},
+	{"actors/batch", "actors/admin/settings"},
+	{"actors/sink/sinkactor", "actors/feed/feedactor", "actors/schedule/scheduleactor", "actors/quota/quotaactor"},
+	{"actors/sink/dest", "actors/admin/retention"},
+	{"actors"},
+	{"actors/taskservice"},
+	{"node/api/wire", "node/api/limits", "node/registry", "node/hub"},
+	{"node/api/status", "node/config"},
+	{"node/member", "node/engines"},
+	{"node"},
+	{"cmd"},
+}
+
+// layerOf returns the entry of layers to which a package belongs, and the number of its row. The
+// entry is empty for a folder that layers does not list.
+func layerOf(pkg string) (entry string, row int) {
+	for i, entries := range layers {
+		for _, e := range entries {
+			if (pkg == e || e != "actors" && strings.HasPrefix(pkg, e+"/")) && len(e) > len(entry) {
+				entry, row = e, i
+			}
+		}
 	}
-	const module = "github.com/open-autoglm/autoglm/"
-	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").CombinedOutput()
+	return entry, row
+}
+
+func TestLayers(t *testing.T) {
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, modulePrefix+"...").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	seen := 0
 	for line := range strings.Lines(string(out)) {
-		from, imports, _ := strings.Cut(strings.TrimSpace(line), " ")
-		layer, _, _ := strings.Cut(strings.TrimPrefix(from, module), "/")
-		for imp := range strings.FieldsSeq(imports) {
-			rest, ours := strings.CutPrefix(imp, module)
-			if !ours {
-				continue
+		paths := strings.Fields(line)
+		from := strings.TrimPrefix(paths[0], modulePrefix)
+		fromEntry, fromRow := layerOf(from)
+		if !assert.NotEmpty(t, fromEntry, "%s is in no layer: add it to the table or move it", from) {
+			continue
+		}
+		for _, path := range paths[1:] {
+			if to, ours := strings.CutPrefix(path, modulePrefix); ours {
+				entry, row := layerOf(to)
+				assert.True(t, entry == fromEntry || row < fromRow, "%s imports %s, which is not below it", from, to)
+				seen++
 			}
-			below, _, _ := strings.Cut(rest, "/")
-			_, known := rank[below]
-			require.True(t, known, "%s is in no layer: add it to the table or move it", imp)
-			require.LessOrEqual(t, rank[below], rank[layer], "%s imports %s, which is above it", from, imp)
-			if own := part(strings.TrimPrefix(from, module)); own > 0 {
-				require.LessOrEqual(t, part(rest), own, "%s imports %s, which is above it", from, imp)
-			}
-			seen++
 		}
 	}
 	require.Greater(t, seen, 20, "go list found nothing to check")

@@ -11,7 +11,6 @@ import (
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/format/parse"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
@@ -162,9 +161,9 @@ func (b *Batches) List(ctx context.Context, after string, limit int) (page []Ite
 		if err != nil {
 			return nil, false, err
 		}
-		last = taskactor.AllKey(s.CreatedAt, after)
+		last = entity.NewestKey(s.CreatedAt, after)
 	}
-	ids, more, err := taskactor.NewestIDs(last, limit, func(from []byte, n int) ([]cluster.IndexRow, error) {
+	ids, more, err := entity.NewestIDs(last, limit, func(from []byte, n int) ([]cluster.IndexRow, error) {
 		return b.o.Router.Newest(ctx, tenant.Index(IndexAll, tenant.From(ctx)), from, n, nil)
 	})
 	if err != nil {

@@ -131,8 +131,8 @@ func (b *Batches) forgetLines(ctx context.Context, id string, shard int) error {
 
 // Old walks the ids of a tenant's batches in one shard that were created before a time, until f returns false.
 func Old(scan taskactor.Scan, whose string, before time.Time, f func(id string) bool) error {
-	return scan(tenant.Index(IndexAll, whose), taskactor.AllKey(before, ""), nil, func(key, _ []byte) bool {
-		_, id, ok := taskactor.ParseTimeKey(key)
+	return scan(tenant.Index(IndexAll, whose), entity.NewestKey(before, ""), nil, func(key, _ []byte) bool {
+		_, id, ok := entity.ParseTimeKey(key)
 		return !ok || f(id)
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
@@ -109,10 +108,10 @@ func newKind(batches *Batches) *entity.Kind[State, Fact] {
 
 func index(id string, before, after State) (rows []persistence.Index) {
 	if after.Phase == None { // it is erased: final, so that it has one row
-		return []persistence.Index{{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: taskactor.AllKey(before.CreatedAt, id), Delete: true}}
+		return []persistence.Index{{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: entity.NewestKey(before.CreatedAt, id), Delete: true}}
 	}
 	if before.Phase == None {
-		rows = append(rows, persistence.Index{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: taskactor.AllKey(after.CreatedAt, id)},
+		rows = append(rows, persistence.Index{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: entity.NewestKey(after.CreatedAt, id)},
 			persistence.Index{Name: IndexInput, Key: inputKey(after.Header.Input(), id)})
 	}
 	if after.Phase.Final() && !before.Phase.Final() {

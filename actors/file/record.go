@@ -7,7 +7,6 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/file/blob"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -126,7 +125,7 @@ func count(id string, before, after Record) []persistence.Count {
 	if before.Kept == after.Kept {
 		return nil
 	}
-	return []persistence.Count{taskactor.CountBytes(tenant.Of(id), after.Kept-before.Kept)}
+	return []persistence.Count{entity.CountBytes(tenant.Of(id), after.Kept-before.Kept)}
 }
 
 func is(r Record) any {

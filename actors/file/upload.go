@@ -7,7 +7,6 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/file/blob"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -161,7 +160,7 @@ func countUpload(id string, before, after Upload) []persistence.Count {
 	if was == is {
 		return nil
 	}
-	return []persistence.Count{taskactor.CountBytes(tenant.Of(id), is-was)}
+	return []persistence.Count{entity.CountBytes(tenant.Of(id), is-was)}
 }
 
 func (u Upload) final() bool {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/outbound/egress"
-	"github.com/open-autoglm/autoglm/actors/outbound/fetch"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -235,7 +234,7 @@ func checkURL(raw, field string, schemes ...string) error {
 	if len(raw) > URLMax {
 		return fault.New(fault.Invalid, "task.validate", field, "has %d bytes, the limit is %d", len(raw), URLMax)
 	}
-	u, _, err := fetch.Parse(raw)
+	u, _, err := egress.ParseURL(raw)
 	if err != nil {
 		return fault.New(fault.Invalid, "task.validate", field, "%w", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -39,14 +40,14 @@ func TestCursorsAreSmall(t *testing.T) {
 		shards, max int
 		key         func(shard int) []byte
 	}{
-		"one":                 {1, 100, func(int) []byte { return taskactor.AllKey(now, v7()) }},
-		"64 shards, UUIDv7":   {64, lineMax, func(i int) []byte { return taskactor.AllKey(now.Add(time.Duration(i)*time.Second), v7()) }},
+		"one":                 {1, 100, func(int) []byte { return entity.NewestKey(now, v7()) }},
+		"64 shards, UUIDv7":   {64, lineMax, func(i int) []byte { return entity.NewestKey(now.Add(time.Duration(i)*time.Second), v7()) }},
 		"64 shards, the end":  {64, lineMax, func(i int) []byte { return taskactor.EndedBound(now.Add(time.Duration(i) * time.Millisecond)) }},
 		"16 shards, long ids": {16, lineMax, func(int) []byte { return taskactor.ReadyKey{Model: "m", Visible: now, ID: random(150)}.Bytes() }},
 		"64 shards, the worst": {64, cursorMax, func(int) []byte {
 			return taskactor.ReadyKey{Model: random(task.IDMax), Visible: now, ID: random(task.IDMax)}.Bytes()
 		}},
-		"1024 shards, UUIDv7": {1024, cursorMax, func(int) []byte { return taskactor.AllKey(now, v7()) }},
+		"1024 shards, UUIDv7": {1024, cursorMax, func(int) []byte { return entity.NewestKey(now, v7()) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want := cursor{}

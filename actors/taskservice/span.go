@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -73,7 +74,7 @@ func oneIndex(q *Query) bool {
 // spanOf chooses the index that has a state's tasks in the order that a query wants. What waits and runs is in one index for all tenants, whose
 // order only the operator's lists show: a cursor there may tell ids of others. Another tenant's come out of all of its own.
 func spanOf(q *Query, whose string) span {
-	byTime := func(key []byte) (string, bool) { _, id, ok := taskactor.ParseTimeKey(key); return id, ok }
+	byTime := func(key []byte) (string, bool) { _, id, ok := entity.ParseTimeKey(key); return id, ok }
 	switch s := q.State; {
 	case s == task.Completed:
 		sp := span{index: tenant.Index(taskactor.IndexEnded, whose), parse: byTime, back: q.Newest,
@@ -99,10 +100,10 @@ func spanOf(q *Query, whose string) span {
 	}
 	sp := span{index: tenant.Index(taskactor.IndexAll, whose), parse: byTime} // the newest first
 	if !q.Until.IsZero() {
-		sp.from = taskactor.AllKey(q.Until.Add(-time.Microsecond), "")
+		sp.from = entity.NewestKey(q.Until.Add(-time.Microsecond), "")
 	}
 	if !q.Since.IsZero() {
-		sp.to = taskactor.AllKey(q.Since.Add(-time.Microsecond), "")
+		sp.to = entity.NewestKey(q.Since.Add(-time.Microsecond), "")
 	}
 	return sp
 }

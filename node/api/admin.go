@@ -14,6 +14,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/access"
+	"github.com/open-autoglm/autoglm/node/api/status"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -75,21 +76,9 @@ func statusOf(st Status) wire.Status {
 func enginesOf(es []EngineStatus) []wire.Engine {
 	all := make([]wire.Engine, len(es))
 	for i, e := range es {
-		all[i] = EngineOf(e)
+		all[i] = status.EngineOf(e)
 	}
 	return all
-}
-
-// EngineOf is an engine's state on the wire: empty lists are [] in JSON, not null.
-func EngineOf(e EngineStatus) wire.Engine {
-	out := wire.Engine(e)
-	if e.Models == nil {
-		out.Models = []string{}
-	}
-	if e.Endpoints == nil { // a node of an older program
-		out.Endpoints = []string{}
-	}
-	return out
 }
 
 type backupInput struct {

@@ -20,7 +20,7 @@ const (
 )
 
 // bodiesMax returns http.bodies_max, or more where a tenant could otherwise never send the largest body or line.
-func (l Limits) bodiesMax() int64 {
+func bodiesMax(l Limits) int64 {
 	return max(l.BodiesMax, 2*(max(l.BodyMax, int64(l.LineMax))+lineSmall))
 }
 

@@ -119,7 +119,7 @@ func New(svc Service, opts ...Option) (*Server, error) {
 		return nil, fmt.Errorf("api.new: %w", err)
 	}
 	s.requests, s.streams = newSlots("http.requests_max", int64(lim.RequestsMax)), newSlots("http.streams_max", int64(lim.StreamsMax))
-	s.bodies = newSlots("http.bodies_max", lim.bodiesMax())
+	s.bodies = newSlots("http.bodies_max", bodiesMax(*lim))
 	own := s.front == nil
 	if own {
 		s.front = NewFront(*lim, s.log, nil, func() string { return "" })
@@ -152,7 +152,7 @@ func (s *Server) SetLimits(l Limits) error {
 	s.lim.Store(&l)
 	s.requests.resize(int64(l.RequestsMax))
 	s.streams.resize(int64(l.StreamsMax))
-	s.bodies.resize(l.bodiesMax())
+	s.bodies.resize(bodiesMax(l))
 	s.front.grace.Store(int64(l.StopGrace))
 	s.boundActors()
 	return nil

@@ -15,7 +15,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/metrics"
 	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/limits"
 	"github.com/open-autoglm/autoglm/node/registry"
 )
 
@@ -63,7 +63,7 @@ type HTTPConfig struct {
 	AllowPlaintext bool     `koanf:"allow_plaintext" doc:"Serve without TLS on an address that other machines can reach. Use it only behind a proxy that terminates TLS, in a trusted network."`
 	AllowedHosts   []string `koanf:"allowed_hosts" doc:"Additional names allowed in the Host header when the API listens on loopback, for example those of a reverse proxy."`
 
-	api.Limits `koanf:",squash"`
+	limits.Limits `koanf:",squash"`
 }
 
 // AccessConfig says who may use the API.
@@ -332,7 +332,7 @@ func Default() Config {
 		DiskReserve: 512 << 20,
 		MemoryLimit: 384 << 20,
 		Drain:       30 * time.Second,
-		HTTP:        HTTPConfig{Listen: "127.0.0.1:8080", Limits: api.DefaultLimits()},
+		HTTP:        HTTPConfig{Listen: "127.0.0.1:8080", Limits: limits.Default()},
 		Access:      AccessConfig{Keys: KeysAuto},
 		Cluster:     ClusterConfig{Listen: "0.0.0.0:7946", Replicas: 3, DeadAfter: 30 * time.Second},
 		Engines:     []EngineConfig{{URL: EngineEmbedded}},

@@ -8,7 +8,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
-	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/status"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -183,7 +183,7 @@ func (c *canary) shown(engines []wire.Engine, beside wire.EngineTally) *wire.Can
 }
 
 // tallyOf adds up what some engines did.
-func tallyOf(names []string, states map[string]api.EngineStatus) (all wire.EngineTally) {
+func tallyOf(names []string, states map[string]status.EngineStatus) (all wire.EngineTally) {
 	seconds := 0.0
 	for _, name := range names {
 		s := states[name]

@@ -17,7 +17,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/status"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -164,7 +164,7 @@ func (t *Table) unpackModel() (string, error) {
 	return path, nil
 }
 
-func (t *Table) Status() []api.EngineStatus {
+func (t *Table) Status() []status.EngineStatus {
 	children, plans := map[string]process.Status{}, map[string]string{}
 	for _, m := range t.all() {
 		if m.pool == nil {
@@ -177,7 +177,7 @@ func (t *Table) Status() []api.EngineStatus {
 			}
 		}
 	}
-	var all []api.EngineStatus
+	var all []status.EngineStatus
 	for _, e := range t.sys.Engines() {
 		s := engineStatus(e, children[e.Name])
 		s.Plan = plans[e.Name]
@@ -187,8 +187,8 @@ func (t *Table) Status() []api.EngineStatus {
 }
 
 // states is Status by name.
-func (t *Table) states() map[string]api.EngineStatus {
-	states := map[string]api.EngineStatus{}
+func (t *Table) states() map[string]status.EngineStatus {
+	states := map[string]status.EngineStatus{}
 	for _, s := range t.Status() {
 		states[s.Name] = s
 	}

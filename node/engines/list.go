@@ -11,7 +11,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/engine/process"
-	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/status"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -49,7 +49,7 @@ func (t *Table) list() []wire.EngineEntry {
 }
 
 // shown is an entry as the API has it. Under mu.
-func (e *entry) shown(t *Table, states map[string]api.EngineStatus) wire.EngineEntry {
+func (e *entry) shown(t *Table, states map[string]status.EngineStatus) wire.EngineEntry {
 	x := wire.EngineEntry{Node: t.node, Name: e.name, Source: "loaded", Version: e.version, Spec: config.ShownSpec(&e.cfg), Models: []string{}, Engines: []wire.Engine{}, Change: e.change, State: "down"}
 	why := []string{}
 	if e.configured {
@@ -59,7 +59,7 @@ func (e *entry) shown(t *Table, states map[string]api.EngineStatus) wire.EngineE
 		engines := []wire.Engine{}
 		for _, m := range e.canary.live.engines {
 			s := states[m.Name()]
-			engines = append(engines, api.EngineOf(s))
+			engines = append(engines, status.EngineOf(s))
 			if s.Reason != "" && !s.Healthy {
 				why = append(why, fmt.Sprintf("version %d: %s", e.canary.version, s.Reason))
 			}
@@ -84,7 +84,7 @@ func (e *entry) shown(t *Table, states map[string]api.EngineStatus) wire.EngineE
 					x.Models = append(x.Models, model)
 				}
 			}
-			x.Engines = append(x.Engines, api.EngineOf(s))
+			x.Engines = append(x.Engines, status.EngineOf(s))
 		}
 	case e.change != nil && e.change.State == changeRuns:
 		x.State = "loading"
@@ -235,11 +235,11 @@ func (t *Table) nodeNames() []string {
 }
 
 // engineStatus shows an inference actor's state as the API does.
-func engineStatus(e engine.EngineState, child process.Status) api.EngineStatus {
+func engineStatus(e engine.EngineState, child process.Status) status.EngineStatus {
 	mean := 0.0
 	if e.Answered > 0 {
 		mean = e.Took.Seconds() / float64(e.Answered)
 	}
-	return api.EngineStatus{Name: e.Name, Models: e.Models, Endpoints: e.Endpoints, Named: e.Named, Healthy: e.Healthy, Reason: e.Reason, Limit: e.Limit, InFlight: e.InFlight, Ahead: e.Ahead, Paused: e.Paused,
+	return status.EngineStatus{Name: e.Name, Models: e.Models, Endpoints: e.Endpoints, Named: e.Named, Healthy: e.Healthy, Reason: e.Reason, Limit: e.Limit, InFlight: e.InFlight, Ahead: e.Ahead, Paused: e.Paused,
 		Answered: e.Answered, Failed: e.Failed, Mean: mean, Restarts: child.Restarts, Limits: child.Limits, Circuit: e.Circuit.String(), Refuses: e.Refuses, Aliases: e.Aliases}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cluster/coordinator"
 	"github.com/open-autoglm/autoglm/cluster/placement"
-	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/status"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -77,7 +77,7 @@ func (mb *Membership) follow(o *cluster.Owner) {
 }
 
 // Events reads what the coordinators wrote.
-func (mb *Membership) Events(ctx context.Context) ([]api.ClusterEvent, error) {
+func (mb *Membership) Events(ctx context.Context) ([]status.ClusterEvent, error) {
 	l, err := mb.sys.Load().Router.ReadIn(ctx, 0, coordinator.Key, 0)
 	if err != nil {
 		return nil, err
@@ -86,9 +86,9 @@ func (mb *Membership) Events(ctx context.Context) ([]api.ClusterEvent, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := make([]api.ClusterEvent, len(es))
+	all := make([]status.ClusterEvent, len(es))
 	for i, e := range es {
-		all[i] = api.ClusterEvent{At: e.At, Epoch: e.Epoch, What: e.Kind, Shard: -1, Text: e.Text, Outcome: e.Outcome}
+		all[i] = status.ClusterEvent{At: e.At, Epoch: e.Epoch, What: e.Kind, Shard: -1, Text: e.Text, Outcome: e.Outcome}
 		if e.Action != nil {
 			all[i].Shard, all[i].Node = e.Action.Shard, e.Action.Node
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/cluster/placement"
-	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/status"
 )
 
 const (
@@ -21,7 +21,7 @@ type Marks struct {
 	applied []uint64
 }
 
-func marksOf(now time.Time, c *api.Cluster) Marks {
+func marksOf(now time.Time, c *status.Cluster) Marks {
 	m := Marks{at: now, applied: make([]uint64, len(c.Shards))}
 	for i, s := range c.Shards {
 		m.applied[i] = newest(s)
@@ -29,7 +29,7 @@ func marksOf(now time.Time, c *api.Cluster) Marks {
 	return m
 }
 
-func newest(s api.Shard) (most uint64) {
+func newest(s status.Shard) (most uint64) {
 	for _, r := range s.Replicas {
 		most = max(most, r.Applied)
 	}
@@ -45,17 +45,17 @@ func (m Marks) of(shard int) uint64 {
 }
 
 // current tells that a replica has caught up: it lacks a few entries, or only what was written since a look a moment ago.
-func current(r api.Replica, most, before uint64) bool {
+func current(r status.Replica, most, before uint64) bool {
 	return r.Applied+placement.Defaults.Behind >= most || before > 0 && r.Applied >= before
 }
 
 // redundancy judges what a cluster can lose. A copy counts when it votes, has caught up, and is on a node that answers and stays.
-func redundancy(c *api.Cluster, before Marks) api.Redundancy {
+func redundancy(c *status.Cluster, before Marks) status.Redundancy {
 	stays := map[string]bool{}
 	for _, m := range c.Members {
 		stays[m.Name] = m.Alive && m.Err == nil && !m.Stopping
 	}
-	r := api.Redundancy{Copies: c.Copies, Fewest: c.Copies}
+	r := status.Redundancy{Copies: c.Copies, Fewest: c.Copies}
 	for _, s := range c.Shards {
 		most, voters, good := newest(s), 0, 0
 		for _, x := range s.Replicas {
@@ -84,7 +84,7 @@ func redundancy(c *api.Cluster, before Marks) api.Redundancy {
 }
 
 // verdict says what an operator should not do now.
-func verdict(r api.Redundancy, shards int) string {
+func verdict(r status.Redundancy, shards int) string {
 	switch {
 	case r.Unowned > 0:
 		return fmt.Sprintf("%d of %d shards have no owner: start the missing nodes, and do not stop another one", r.Unowned, shards)
@@ -102,7 +102,7 @@ func verdict(r api.Redundancy, shards int) string {
 
 // Lagging counts the replicas of a node that have not caught up, with the shards that have no owner to compare with, and tells how many
 // entries the worst lacks.
-func Lagging(c *api.Cluster, name string, before Marks) (count int, worst uint64) {
+func Lagging(c *status.Cluster, name string, before Marks) (count int, worst uint64) {
 	for _, s := range c.Shards {
 		most := newest(s)
 		if s.Lead == nil {
@@ -124,15 +124,15 @@ func Lagging(c *api.Cluster, name string, before Marks) (count int, worst uint64
 
 // Overview is the newest view of the whole cluster, and what was applied at the look before. It is safe for many goroutines.
 type Overview struct {
-	View   func(context.Context) api.Cluster
+	View   func(context.Context) status.Cluster
 	mu     sync.Mutex
 	at     time.Time
-	last   api.Cluster
+	last   status.Cluster
 	before Marks // of a look at least judgeAgain before last
 }
 
 // Look returns a view that is at most age older than the call. Calls at the same time share one.
-func (o *Overview) Look(ctx context.Context, age time.Duration) (api.Cluster, Marks) {
+func (o *Overview) Look(ctx context.Context, age time.Duration) (status.Cluster, Marks) {
 	oldest := time.Now().Add(-age)
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -8,24 +8,24 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/cluster/members"
-	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/status"
 )
 
 // three is a cluster of nodes a, b and c where one shard has a replica on each, with so many entries applied. Minus one: it is down.
-func three(applied ...int) *api.Cluster {
-	c := &api.Cluster{Copies: 3, Shards: []api.Shard{{Lead: &api.Lead{Node: "a"}}}}
+func three(applied ...int) *status.Cluster {
+	c := &status.Cluster{Copies: 3, Shards: []status.Shard{{Lead: &status.Lead{Node: "a"}}}}
 	for i, n := range applied {
 		name := string(rune('a' + i))
-		c.Members = append(c.Members, api.Member{Member: members.Member{Name: name}, Alive: n >= 0})
-		c.Shards[0].Replicas = append(c.Shards[0].Replicas, api.Replica{Node: name, ID: uint64(i + 1), Voter: true, Alive: n >= 0, Applied: uint64(max(n, 0))})
+		c.Members = append(c.Members, status.Member{Member: members.Member{Name: name}, Alive: n >= 0})
+		c.Shards[0].Replicas = append(c.Shards[0].Replicas, status.Replica{Node: name, ID: uint64(i + 1), Voter: true, Alive: n >= 0, Applied: uint64(max(n, 0))})
 	}
 	return c
 }
 
 func TestRedundancy(t *testing.T) {
-	with := func(c *api.Cluster, f func(*api.Cluster)) *api.Cluster { f(c); return c }
+	with := func(c *status.Cluster, f func(*status.Cluster)) *status.Cluster { f(c); return c }
 	for name, x := range map[string]struct {
-		c      *api.Cluster
+		c      *status.Cluster
 		before []uint64
 		want   string // whole, fewest, fragile, unowned
 		text   string
@@ -35,14 +35,14 @@ func TestRedundancy(t *testing.T) {
 		"one behind":        {three(1000, 1000, 500), nil, "false 2 1 0", "do not stop another node"},
 		"written meanwhile": {three(1000, 1000, 500), []uint64{500}, "true 3 0 0", "any one node can be stopped"},
 		"it was as far":     {three(1000, 1000, 500), []uint64{501}, "false 2 1 0", "do not stop another node"},
-		"one stops":         {with(three(9, 9, 9), func(c *api.Cluster) { c.Members[1].Stopping = true }), nil, "false 2 1 0", "do not stop another node"},
-		"no answer":         {with(three(9, 9, 9), func(c *api.Cluster) { c.Members[1].Err = errors.New("late") }), nil, "false 2 1 0", "do not stop another node"},
-		"one learns":        {with(three(9, 9, 9), func(c *api.Cluster) { c.Shards[0].Replicas[2].Voter = false }), nil, "false 2 1 0", "do not stop another node"},
+		"one stops":         {with(three(9, 9, 9), func(c *status.Cluster) { c.Members[1].Stopping = true }), nil, "false 2 1 0", "do not stop another node"},
+		"no answer":         {with(three(9, 9, 9), func(c *status.Cluster) { c.Members[1].Err = errors.New("late") }), nil, "false 2 1 0", "do not stop another node"},
+		"one learns":        {with(three(9, 9, 9), func(c *status.Cluster) { c.Shards[0].Replicas[2].Voter = false }), nil, "false 2 1 0", "do not stop another node"},
 		"two nodes":         {three(9, 9), nil, "false 2 1 0", "fewer than 3 copies (minimum 2): do not stop another node"},
-		"four of five":      {with(three(9, 9, 9, 9, -1), func(c *api.Cluster) { c.Copies = 5 }), nil, "false 4 0 0", "wait before you stop another node"},
-		"no owner":          {with(three(9, -1, -1), func(c *api.Cluster) { c.Shards[0].Lead = nil }), nil, "false 1 1 1", "start the missing nodes, and do not"},
-		"alone":             {with(three(9), func(c *api.Cluster) { c.Copies = 1 }), nil, "true 1 1 0", "1 copy each"},
-		"two copies":        {with(three(9, 9), func(c *api.Cluster) { c.Copies = 2 }), nil, "true 2 1 0", "its shards are unavailable"},
+		"four of five":      {with(three(9, 9, 9, 9, -1), func(c *status.Cluster) { c.Copies = 5 }), nil, "false 4 0 0", "wait before you stop another node"},
+		"no owner":          {with(three(9, -1, -1), func(c *status.Cluster) { c.Shards[0].Lead = nil }), nil, "false 1 1 1", "start the missing nodes, and do not"},
+		"alone":             {with(three(9), func(c *status.Cluster) { c.Copies = 1 }), nil, "true 1 1 0", "1 copy each"},
+		"two copies":        {with(three(9, 9), func(c *status.Cluster) { c.Copies = 2 }), nil, "true 2 1 0", "its shards are unavailable"},
 		"one more for now":  {three(9, 9, 9, 9), nil, "true 3 0 0", "any one node can be stopped"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -157,9 +157,9 @@ func (s *Keys) List(ctx context.Context, whose, after string, limit int) (page [
 		if err != nil {
 			return nil, false, err
 		}
-		last = taskactor.AllKey(k.CreatedAt, k.ID)
+		last = entity.NewestKey(k.CreatedAt, k.ID)
 	}
-	ids, more, err := taskactor.NewestIDs(last, limit, func(from []byte, n int) ([]cluster.IndexRow, error) {
+	ids, more, err := entity.NewestIDs(last, limit, func(from []byte, n int) ([]cluster.IndexRow, error) {
 		return s.router.Newest(ctx, index, from, n, nil)
 	})
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -141,7 +140,7 @@ var kind = &entity.Kind[Key, Event]{
 		if before.ID != "" {
 			return nil
 		}
-		at := taskactor.AllKey(after.CreatedAt, id)
+		at := entity.NewestKey(after.CreatedAt, id)
 		return []persistence.Index{{Name: IndexAll, Key: at}, {Name: IndexTenant + after.Tenant, Key: at}}
 	},
 	Nap:   true,

@@ -12,7 +12,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -124,7 +123,7 @@ var kind = &entity.Kind[Entry, event]{
 		case before.ID != "":
 			return nil
 		}
-		at := taskactor.AllKey(after.At, id)
+		at := entity.NewestKey(after.At, id)
 		rows := []persistence.Index{{Name: IndexAll, Key: at}, {Name: IndexTenant + after.Tenant, Key: at}}
 		if after.About != "" && after.About != after.Tenant {
 			rows = append(rows, persistence.Index{Name: IndexTenant + after.About, Key: at})
@@ -199,9 +198,9 @@ func (l *Log) List(ctx context.Context, whose, after string, limit int) (page []
 		if err != nil {
 			return nil, false, err
 		}
-		last = taskactor.AllKey(e.At, e.ID)
+		last = entity.NewestKey(e.At, e.ID)
 	}
-	ids, more, err := taskactor.NewestIDs(last, limit, func(from []byte, n int) ([]cluster.IndexRow, error) {
+	ids, more, err := entity.NewestIDs(last, limit, func(from []byte, n int) ([]cluster.IndexRow, error) {
 		return l.router.Newest(ctx, index, from, n, nil)
 	})
 	if err != nil {

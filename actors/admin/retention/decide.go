@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -45,7 +46,7 @@ func after(k []byte) []byte { return append(bytes.Clone(k), 0) }
 // candidate parses a row of taskactor.IndexEnded. Lines of batches are none: they go with their batch, and a node may have millions of them, which are not
 // to be asked each time.
 func candidate(key []byte) (id string, ended time.Time, ok bool) {
-	ended, id, ok = taskactor.ParseTimeKey(key)
+	ended, id, ok = entity.ParseTimeKey(key)
 	return id, ended, ok && !batch.IsLine(tenant.Bare(id))
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -315,13 +316,13 @@ func (s *Sweeper) audit(ctx context.Context, o *cluster.Owner) error {
 		return nil
 	}
 	before := o.Now().Add(-s.keep.Load().Audit)
-	for from := taskactor.AllKey(before, ""); ; {
+	for from := entity.NewestKey(before, ""); ; {
 		keys, err := scan(o, audit.IndexAll, from, nil)
 		if err != nil || len(keys) == 0 {
 			return err
 		}
 		if _, err = s.ask(ctx, "audit", keys, func(ctx context.Context, key []byte) error {
-			_, id, ok := taskactor.ParseTimeKey(key)
+			_, id, ok := entity.ParseTimeKey(key)
 			if !ok {
 				return errSkipped
 			}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/open-autoglm/autoglm/actors/outbound/egress"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -50,7 +51,7 @@ func (f *Fetcher) readFile(ctx context.Context, u *url.URL) (body, error) {
 
 // Admit refuses a URL that Fetch would refuse whatever is there: a file below no allowed directory, or an address that may not be dialled. It looks at nothing.
 func (f *Fetcher) Admit(raw string) error {
-	u, _, err := Parse(raw)
+	u, _, err := egress.ParseURL(raw)
 	if err != nil {
 		return nil // Fetch has its say
 	}

@@ -113,7 +113,7 @@ func (f *Fetcher) Close() {
 // Fetch gets the data behind raw. Faults: Refused (address, path, permission), NotFound, TooLarge,
 // Invalid (no text, no JSON, a status 4xx), Timeout, Unavailable (5xx, connection), Overloaded (429).
 func (f *Fetcher) Fetch(ctx context.Context, raw string) (Data, error) {
-	u, charset, err := Parse(raw)
+	u, charset, err := egress.ParseURL(raw)
 	if err != nil {
 		return Data{}, fault.New(fault.Invalid, "source.fetch", "", "the URL %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -48,7 +49,7 @@ func (q *Queue) Resume() error {
 	t.Add(counters)
 	for _, whose := range append(slices.Collect(maps.Keys(t.Tenants)), tenant.Default) {
 		err := q.o.Scan(tenant.Index(taskactor.IndexEnded, whose), taskactor.EndedBound(q.o.Now()), nil, func(key, _ []byte) bool {
-			if t, _, ok := taskactor.ParseTimeKey(key); ok {
+			if t, _, ok := entity.ParseTimeKey(key); ok {
 				q.o.NotBefore(t.Add(time.Microsecond))
 			}
 			return true

@@ -1,6 +1,7 @@
 package taskactor
 
 import (
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -41,7 +42,7 @@ const countDeleted = countTasks + "deleted"
 
 // unindexed deletes the rows that a final task has.
 func unindexed(r *task.Record, id string) []persistence.Index {
-	rows := append(index(id, task.Record{State: task.Running}, *r), persistence.Index{Name: indexOf(IndexAll, id), Key: AllKey(r.CreatedAt, id)})
+	rows := append(index(id, task.Record{State: task.Running}, *r), persistence.Index{Name: indexOf(IndexAll, id), Key: entity.NewestKey(r.CreatedAt, id)})
 	kept := rows[:0]
 	for _, row := range rows {
 		if row.Name != IndexRunning { // it left that one when it ended

@@ -10,11 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
-	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
-	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 // The ordered indexes of tasks, one set a shard; all, ended and trouble one for each tenant, named by tenant.Index, so that a list
@@ -107,42 +106,6 @@ func timeKey(t time.Time, id string) []byte {
 	return append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(id)), uint64(t.UnixMicro())), id...)
 }
 
-// ParseTimeKey splits a key of IndexEnded, or of IndexTrouble after its first byte.
-func ParseTimeKey(b []byte) (t time.Time, id string, ok bool) {
-	if len(b) < 8 {
-		return t, "", false
-	}
-	return time.UnixMicro(int64(binary.BigEndian.Uint64(b))), string(b[8:]), true
-}
-
-// AllKey is the key of IndexAll: newest first.
-func AllKey(created time.Time, id string) []byte {
-	return append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(id)), ^uint64(created.UnixMicro())), id...)
-}
-
-// NewestIDs returns a page of ids of an index whose keys are of AllKey, behind the key of the last one before (nil: from the start), and
-// whether more follow. newest reads the index from a key on.
-func NewestIDs(last []byte, limit int, newest func(from []byte, limit int) ([]cluster.IndexRow, error)) (ids []string, more bool, err error) {
-	if last != nil {
-		last = append(bytes.Clone(last), 0) // the first key after it
-	}
-	rows, err := newest(last, limit+1)
-	if err != nil {
-		return nil, false, err
-	}
-	if more = len(rows) > limit; more {
-		rows = rows[:limit]
-	}
-	for _, row := range rows {
-		_, id, ok := ParseTimeKey(row.Key)
-		if !ok {
-			return nil, false, fault.New(fault.Corrupt, "task.newest", "", "a row does not decode")
-		}
-		ids = append(ids, id)
-	}
-	return ids, more, nil
-}
-
 // TroublePrefix starts the keys of IndexTrouble of one state.
 func TroublePrefix(s task.State) []byte { return []byte{byte(s)} }
 
@@ -163,7 +126,7 @@ func index(id string, before, after task.Record) (rows []persistence.Index) {
 	}
 	rows = make([]persistence.Index, 0, 2) // the row of the old state, and that of the new one
 	if was == task.None {
-		put(indexOf(IndexAll, id), AllKey(after.CreatedAt, id), nil)
+		put(indexOf(IndexAll, id), entity.NewestKey(after.CreatedAt, id), nil)
 	}
 	if was == task.Pending {
 		del(IndexReady, readyKeyOf(&before, id).Bytes())
@@ -263,7 +226,6 @@ const (
 	countTasks  = "tasks/"
 	countTenant = "tenant/"
 	countReady  = "ready/"
-	countBytes  = "bytes/"
 )
 
 func count(id string, before, after task.Record) (cs []persistence.Count) {
@@ -272,7 +234,7 @@ func count(id string, before, after task.Record) (cs []persistence.Count) {
 		cs = make([]persistence.Count, 0, 3) // enough for the default tenant
 	}
 	if n := after.Kept - before.Kept; n != 0 {
-		cs = append(cs, CountBytes(tenant.Of(id), int64(n)))
+		cs = append(cs, entity.CountBytes(tenant.Of(id), int64(n)))
 	}
 	if was == is {
 		return cs
@@ -299,11 +261,6 @@ func count(id string, before, after task.Record) (cs []persistence.Count) {
 		cs = append(cs, persistence.Count{Name: counterOf(&after, id), Delta: 1})
 	}
 	return cs
-}
-
-// CountBytes moves what a tenant keeps in a shard, in tasks or in files.
-func CountBytes(whose string, n int64) persistence.Count {
-	return persistence.Count{Name: countBytes + whose, Delta: n}
 }
 
 func counterOf(r *task.Record, id string) string {
@@ -384,7 +341,7 @@ func (t *Tally) Add(counters map[string]int64) {
 				}
 				t.Tenants[whose][state] += n
 			}
-		} else if whose, ok := strings.CutPrefix(name, countBytes); ok {
+		} else if whose, ok := strings.CutPrefix(name, entity.BytesCounter); ok {
 			t.Bytes[whose] += n
 		} else if q, ok := strings.CutPrefix(name, countReady); ok {
 			p, model, _ := strings.Cut(q, "/")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence"
 )
@@ -18,7 +19,7 @@ func TestBytesAreCountedWhereAllNodesDo(t *testing.T) {
 		require.NoError(t, err)
 		var bytes []persistence.Count
 		for _, c := range w.Count {
-			if c.Name == countBytes+"acme" {
+			if c.Name == entity.BytesCounter+"acme" {
 				bytes = append(bytes, c)
 			}
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -210,33 +209,6 @@ func TestALineMustComeBackAsItWent(t *testing.T) {
 }
 
 // TestAPageOfIDs: each page begins behind the last of the one before.
-func TestAPageOfIDs(t *testing.T) {
-	at := time.Unix(1e9, 0)
-	var keys [][]byte
-	for i := range 5 {
-		keys = append(keys, AllKey(at.Add(-time.Duration(i)*time.Second), string(rune('a'+i))))
-	}
-	newest := func(from []byte, n int) (rows []cluster.IndexRow, err error) {
-		for _, k := range keys {
-			if len(rows) < n && bytes.Compare(k, from) >= 0 {
-				rows = append(rows, cluster.IndexRow{Key: k})
-			}
-		}
-		return rows, nil
-	}
-	ids, more, err := NewestIDs(nil, 2, newest)
-	require.NoError(t, err)
-	require.Equal(t, []string{"a", "b"}, ids)
-	require.True(t, more)
-	ids, more, err = NewestIDs(keys[1], 3, newest)
-	require.NoError(t, err)
-	require.Equal(t, []string{"c", "d", "e"}, ids)
-	require.False(t, more)
-	keys[0] = []byte("short")
-	_, _, err = NewestIDs(nil, 5, func([]byte, int) ([]cluster.IndexRow, error) { return []cluster.IndexRow{{Key: keys[0]}}, nil })
-	require.Equal(t, fault.Corrupt, fault.KindOf(err))
-}
-
 // TestALineOfABatchEndsOnce: at a line feed, for every reader. A line that was counted before it was escaped keeps its length.
 func TestALineOfABatchEndsOnce(t *testing.T) {
 	r := &task.Record{State: task.Completed, Line: &task.Line{Batch: "b", CustomID: "c"}, Spec: &task.Spec{Request: request(`{}`)}, Answers: []task.Answer{{Status: 200, Body: request("{\"a\":\"x\u0085y\u2028z\u2029\"}")}}}

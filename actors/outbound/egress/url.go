@@ -1,4 +1,4 @@
-package fetch
+package egress
 
 import (
 	"errors"
@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// Parse reads a data_url and the charset that it names behind #charset=. In a file URL a #, a ? and a % that no two hex digits follow
-// are characters of the file's name, as file names are pasted as they are. What has the form of a query (?v=2) is none of the name.
-func Parse(raw string) (u *url.URL, charset string, err error) {
+// ParseURL reads a data_url and the character set that it names after #charset=. Users paste file
+// names without escaping them. Therefore #, ? and a % without two hex digits are characters of the
+// name in a file URL. A suffix in the form of a query (?v=2) is not part of the name.
+func ParseURL(raw string) (u *url.URL, charset string, err error) {
 	if strings.TrimSpace(raw) != raw {
 		return nil, "", fmt.Errorf("starts or ends with a space: remove it")
 	}

@@ -1,4 +1,6 @@
-package api
+// Package limits has the settings that bound the HTTP server. The server and package config both
+// import it, so that the settings do not depend on the server.
+package limits
 
 import (
 	"errors"
@@ -8,7 +10,7 @@ import (
 )
 
 // Limits bounds what clients can make the server hold. Each is named in the refusal that
-// it causes. DefaultLimits has the values used when nothing is configured.
+// it causes. Default has the values used when nothing is configured.
 type Limits struct {
 	RequestsMax    int           `koanf:"requests_max" doc:"Maximum number of parallel requests, including streams. Further ones are refused with status 429." dynamic:"true"`
 	StreamsMax     int           `koanf:"streams_max" doc:"Maximum number of parallel long requests (streams, results, events, waits). Further ones are refused with status 429." dynamic:"true"`
@@ -30,8 +32,8 @@ type Limits struct {
 	ResultsPoll    time.Duration `koanf:"results_poll" doc:"Interval at which followed results check for new ones." dynamic:"true"`
 }
 
-// DefaultLimits fits a node with a few GB of memory.
-func DefaultLimits() Limits {
+// Default fits a node with a few GB of memory.
+func Default() Limits {
 	return Limits{
 		RequestsMax: 4096, StreamsMax: 1024,
 		BodyMax: 32 << 20, BodiesMax: 128 << 20, ArrayMax: 10_000,
