@@ -13,6 +13,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors"
 	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/quota"
 	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
@@ -127,7 +128,14 @@ func TestOldTasksOfATenant(t *testing.T) {
 	sys := start(t, persisttest.NewStore(2), echo(8))
 	require.NoError(t, quotaactor.New(sys.Router).Set(t.Context(), quota.Terms{Tenant: "default", Hard: quota.Limits{Running: 4}}))
 	until(t, "it knows", func() bool { n := sys.Quota.Room("default", 5, 1<<20); return n > 0 && n <= 4 })
-	old := taskactor.NewKind(taskactor.Policy{Fair: func() bool { return false }}, nil, nil) // as a program of before journals a task
+	old := taskactor.NewKind(taskactor.Policy{}, nil, nil)
+	old.Behave = func(task.Record) entity.Behavior[task.Record, task.Fact] { // an old journal lacks Fair and Kept
+		return func(c *entity.Context[task.Record, task.Fact]) {
+			m := c.Message().(*task.Submit)
+			c.Commit(task.Fact{Event: task.Submitted, At: c.Now().UTC().Truncate(time.Microsecond), Spec: m.Spec, Model: m.Model})
+			c.Reply(task.Accepted{Version: 1, State: task.Pending})
+		}
+	}
 	for i := range 8 {
 		id := fmt.Sprint("/acme/", i)
 		_, w, err := old.First(id, &task.Submit{Spec: &task.Spec{ID: id, Prompt: "p"}, Model: "m"}, time.Now)

@@ -23,11 +23,10 @@ type Peer struct {
 	Node    string // id of its data directory; "" before it has one
 	Boot    string // new at each start of the process
 	Engines int    // inference engines there
-	Erases  bool   // its program knows persistence.Write.Erase
-	Seconds bool   // its program runs attempts of other nodes once more
-	Bytes   bool   // its program counts the bytes that tenants keep
-	Places  bool   // its program finds tasks that keep their place in the queue, and gives back what it runs when it stops
-	Coming  bool   // its program counts the bytes of files that are not whole yet
+
+	// These flags remain only for programs that read them. The runtime uses the feature level of a
+	// node instead (package node/member), so do not add a flag.
+	Erases, Seconds, Bytes, Places, Coming bool
 }
 
 // Peers tells who is there, this node included. It is asked for every request: it must be quick and not block.

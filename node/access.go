@@ -8,7 +8,6 @@ import (
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/access"
 	"github.com/open-autoglm/autoglm/node/api"
-	"github.com/open-autoglm/autoglm/node/member"
 )
 
 // forOperator tells whether the operator asks, for whichever tenant. Callers inside the node ask for the tenant that the context has.
@@ -20,7 +19,5 @@ func forOperator(ctx context.Context) bool {
 func (n *Node) access() api.Access {
 	keys := apikey.New(n.sys.Router, n.now)
 	return api.Access{Gate: access.New(!n.cfg.KeysNeeded(), n.root, keys, n.now), Keys: keys, Audit: audit.New(n.sys.Router),
-		CallbackSecret: n.poster.Secret, Rolled: func() error {
-			return member.VersionGate(n.svc.members(), member.KnowsLanes, "keys, tenants, sinks, schedules and quotas")
-		}}
+		CallbackSecret: n.poster.Secret}
 }

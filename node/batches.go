@@ -32,9 +32,9 @@ func (n *Node) openBulk() error {
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
 		Tables: func(t *batch.Table) error {
 			if !t.Empty() {
-				return member.VersionGate(n.svc.members(), member.KnowsParams, "a table with parameters such as max_tokens")
+				return member.VersionGate(n.svc.members(), member.LevelParams, "a table with parameters such as max_tokens")
 			}
-			return member.VersionGate(n.svc.members(), member.KnowsTables, "a table in a batch")
+			return member.VersionGate(n.svc.members(), member.LevelTables, "a table in a batch")
 		},
 		Now: n.now, Log: n.log,
 	})

@@ -210,7 +210,9 @@ func (s *service) members() []member.Known {
 	if s.known != nil {
 		return s.known()
 	}
-	return []member.Known{{Member: members.Member{Name: s.id, Node: s.store.Node(), Shards: s.store.Shards(), Founded: true, Version: s.version, HTTP: s.http, Knows: member.KnowsAll}, Alive: true}}
+	self := members.Member{Name: s.id, Node: s.store.Node(), Shards: s.store.Shards(), Founded: true,
+		Version: s.version, HTTP: s.http, Knows: member.LevelCurrent}
+	return []member.Known{{Member: self, Alive: true}}
 }
 
 // Events shows what the coordinator decided and saw, oldest first.

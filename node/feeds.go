@@ -24,7 +24,7 @@ func (n *Node) openFeeds() {
 	n.feeds = feedactor.New(feedactor.Options{
 		Router: n.sys.Router, Submit: n.submitOrders, Jitter: rand.Float64, Now: n.now, Log: n.log,
 		Check: func(ctx context.Context, d *feed.SourceDefinition) error {
-			if err := member.VersionGate(n.svc.members(), member.KnowsSources, "a source"); err != nil {
+			if err := member.VersionGate(n.svc.members(), member.LevelBrokers, "a source"); err != nil {
 				return err
 			}
 			a, err := broker.ParseAddress(d.URL, "source.create")

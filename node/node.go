@@ -271,7 +271,6 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	}
 	n.stops = append(n.stops, n.poster.Close)
 	n.janitor = file.NewJanitor(n.settings().Files.StaleAfter, n.log)
-	n.janitor.Counts(n.allCount)
 	policy, err := n.settings().Scheduling.Policy()
 	if err != nil {
 		return err
@@ -438,31 +437,7 @@ func (n *Node) policy(c *Config) taskactor.Policy {
 	return taskactor.Policy{Timeout: cmp.Or(t.Timeout, min(time.Minute, t.TimeoutMax)), Renewable: t.Timeout == 0, TimeoutMax: t.TimeoutMax,
 		LeaseMargin: t.LeaseMargin, Attempts: t.Attempts, BackoffMin: t.BackoffMin,
 		BackoffMax: t.BackoffMax, SlowFactor: t.SlowFactor, MovesMax: t.MovesMax, Jitter: rand.Float64,
-		Fair: n.allFair, Bytes: n.allCount, Places: n.allKeepPlaces, Budget: n.budget}
-}
-
-// allFair tells whether every living node knows the queues of tenants; they came with what erases.
-func (n *Node) allFair() bool {
-	return n.allAlive(func(p cluster.Peer) bool { return p.Erases })
-}
-
-// allCount tells whether every living node counts what tenants keep, and takes off what it erases.
-func (n *Node) allCount() bool {
-	return n.allAlive(func(p cluster.Peer) bool { return p.Bytes })
-}
-
-// allKeepPlaces tells whether every living node finds the row of a task that keeps its place, and gives back what it runs when it stops.
-func (n *Node) allKeepPlaces() bool {
-	return n.allAlive(func(p cluster.Peer) bool { return p.Places })
-}
-
-// allReserve tells whether every living node counts the bytes of files that are not whole yet.
-func (n *Node) allReserve() bool {
-	return n.allAlive(func(p cluster.Peer) bool { return p.Coming })
-}
-
-func (n *Node) allAlive(can func(cluster.Peer) bool) bool {
-	return n.member == nil || !slices.ContainsFunc(n.member.Peers().Alive(), func(p cluster.Peer) bool { return !can(p) })
+		Budget: n.budget}
 }
 
 // fatal ends the node from inside: Done closes, and whoever runs it stops it.

@@ -39,7 +39,7 @@ func (n *Node) openRevisions(saved settings.Revision) {
 		Router: n.sys.Router, Source: n.settingsSource, Apply: n.applySettings, File: n.dataPath(revisionFile), Saved: saved,
 		Check: func(values map[string]string) error { _, err := n.cfg.With(values); return err }, Known: knownKey,
 		Rolled: func() error {
-			return member.VersionGate(n.svc.members(), member.KnowsSettings, "a change of settings at run time")
+			return member.VersionGate(n.svc.members(), member.LevelSettings, "a change of settings at run time")
 		},
 		URLs: func() []string { return n.settings().Webhook.URLs }, Post: n.poster.Post, Next: n.callAgain,
 		Now: n.now, Log: n.log,

@@ -161,10 +161,10 @@ func TestSettingsAreTheOperators(t *testing.T) {
 		l.ask(key, "POST", "/v1/config/revert", map[string]any{"revision": 0}, 403)
 	}
 	l.ask(l.key("acme", "admin"), "GET", "/v1/config", nil, 403)
-	old := &members.Member{Name: "old", Version: "v0.9", Knows: member.KnowsTables}
+	old := &members.Member{Name: "old", Version: "v0.9", Knows: member.LevelTables}
 	l.n.svc.known = func() []member.Known { return []member.Known{{Member: *old, Alive: true}} }
 	require.Contains(t, l.ask(l.root, "PATCH", "/v1/config", change, 409)["detail"], "old (v0.9)")
-	old.Knows = member.KnowsAll
+	old.Knows = member.LevelCurrent
 	r := l.ask(l.root, "PATCH", "/v1/config", change, 200)
 	require.NotEmpty(t, r["by"])
 }

@@ -208,7 +208,7 @@ func (n *Node) showCluster() {
 func (n *Node) openTasks() {
 	s := &service{id: n.id, version: n.version, started: n.now(), sys: n.sys, store: n.store, attempts: func() int { return n.settings().Task.Attempts }, engines: n.table.Status, now: n.now, shared: func() map[string]string { return n.settings().Shared() }, expiry: n.expiry()}
 	o := taskservice.Options{System: n.sys, Shards: n.store.Shards(), Self: n.id, Settings: taskSettings(n.settings()),
-		Now: n.now, Log: n.log, Steps: s.stepsKnown, Params: s.paramsKnown, EnginesOf: s.enginesOf, CallbackURL: n.poster.Admit, Marks: n.sinkMarks,
+		Now: n.now, Log: n.log, Params: s.paramsKnown, EnginesOf: s.enginesOf, CallbackURL: n.poster.Admit, Marks: n.sinkMarks,
 		Batch: func(ctx context.Context, id string) (uint64, error) {
 			b, err := n.batches.Get(ctx, id)
 			return b.Total, err
@@ -223,13 +223,5 @@ func (n *Node) openTasks() {
 
 // paramsKnown refuses reasoning_effort and params while a living node would ignore them.
 func (s *service) paramsKnown() error {
-	return member.VersionGate(s.members(), member.KnowsParams, "a task with reasoning_effort or params")
-}
-
-// stepsKnown refuses steps that are objects, or are tools or name a model, while a living node could not read them.
-func (s *service) stepsKnown(own bool) error {
-	if own {
-		return member.VersionGate(s.members(), member.KnowsLanes, "steps that are tools or name a model")
-	}
-	return member.VersionGate(s.members(), member.KnowsSteps, "steps that are objects")
+	return member.VersionGate(s.members(), member.LevelParams, "a task with reasoning_effort or params")
 }

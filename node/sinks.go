@@ -24,7 +24,7 @@ func (n *Node) openSinks() {
 			if err := p.Check(d); err != nil || !broker.IsURL(d.URL) {
 				return err
 			}
-			return member.VersionGate(n.svc.members(), member.KnowsSources, "a sink for a broker")
+			return member.VersionGate(n.svc.members(), member.LevelBrokers, "a sink for a broker")
 		},
 	})
 }

@@ -23,6 +23,16 @@ func TestFilename(t *testing.T) {
 	}
 }
 
+// An old journal has no count of bytes, so deleting its file must not lower the counter.
+func TestAnUncountedFileIsNotSubtracted(t *testing.T) {
+	stored, err := Record{}.apply(Fact{What: "adopted", Info: &Info{ID: "f", Bytes: 3}})
+	require.NoError(t, err)
+	deleted, err := stored.apply(Fact{What: "deleted"})
+	require.NoError(t, err)
+	require.Empty(t, count("f", Record{}, stored))
+	require.Empty(t, count("f", stored, deleted))
+}
+
 // TestPhases walks every pair of state and event.
 func TestPhases(t *testing.T) {
 	whole := Info{ID: "f", Content: []blob.Ref{{ID: "f", Bytes: 3}}, Bytes: 3, ExpiresAt: time.Unix(9, 0)}

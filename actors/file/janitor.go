@@ -26,7 +26,6 @@ const DefaultStaleAfter = time.Hour
 type Janitor struct {
 	staleAfter atomic.Int64 // nanoseconds
 	log        *slog.Logger
-	counts     func() bool
 	ctx        context.Context
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup
@@ -50,18 +49,6 @@ func NewJanitor(staleAfter time.Duration, log *slog.Logger) *Janitor {
 
 // SetStaleAfter replaces the time of NewJanitor, from the next progress of each file on.
 func (j *Janitor) SetStaleAfter(d time.Duration) { j.staleAfter.Store(int64(d)) }
-
-// Counts says when what files keep is counted: where all nodes do, so that whoever deletes one takes its bytes off. Without it they do. It is to be
-// called before the janitor is used.
-func (j *Janitor) Counts(when func() bool) { j.counts = when }
-
-// kept is what is counted of so many bytes.
-func (j *Janitor) kept(bytes int64) int64 {
-	if j.counts != nil && !j.counts() {
-		return 0
-	}
-	return bytes
-}
 
 // Kinds returns the kinds of files and uploads, for the node's actors.
 func (j *Janitor) Kinds() []cluster.Kind {

@@ -158,7 +158,7 @@ func (j *Janitor) file(c *entity.Context[Record, Fact]) {
 	case Finish:
 		switch r.Status {
 		case Uploading:
-			c.Commit(Fact{What: "finished", Info: &m.Info, Kept: j.kept(m.Info.Bytes)})
+			c.Commit(Fact{What: "finished", Info: &m.Info, Kept: m.Info.Bytes})
 			c.ReplyWith(is)
 		case Processed:
 			c.Reply(is(r))
@@ -166,7 +166,7 @@ func (j *Janitor) file(c *entity.Context[Record, Fact]) {
 			c.Refuse(ended(r))
 		}
 	case Adopt:
-		adopt(c, m.Info, j.kept(m.Info.Bytes))
+		adopt(c, m.Info)
 	case Delete:
 		j.delete(c, m)
 	case Swept:
@@ -195,14 +195,14 @@ func forget(c *entity.Context[Record, Fact]) {
 }
 
 // adopt makes the file, or finds that it is the same one.
-func adopt(c *entity.Context[Record, Fact], in Info, kept int64) {
+func adopt(c *entity.Context[Record, Fact], in Info) {
 	r := c.State()
 	same := slices.Equal(r.Content, in.Content) && (r.Of == nil) == (in.Of == nil) && (r.Of == nil || *r.Of == *in.Of)
 	switch {
 	case r.Status == None:
 		f := Fact{What: "adopted", Info: &in}
 		if in.Of == nil {
-			f.Kept = kept
+			f.Kept = in.Bytes
 		}
 		c.Commit(f)
 		c.ReplyWith(is)

@@ -64,11 +64,6 @@ func (s *Service) Rules(ctx context.Context) func(*task.Spec) error {
 
 // mayRun holds a task against what this cluster can and allows.
 func (s *Service) mayRun(ctx context.Context, spec *task.Spec, check *checker) error {
-	if own := spec.OwnLanes(); s.o.Steps != nil && (own || spec.NewForm()) {
-		if err := s.o.Steps(own); err != nil {
-			return err
-		}
-	}
 	if s.o.Params != nil && spec.HasParams() {
 		if err := s.o.Params(); err != nil {
 			return err

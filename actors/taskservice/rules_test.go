@@ -22,32 +22,28 @@ func TestRules(t *testing.T) {
 			return nil
 		}
 	}
-	var own bool
-	s := New(Options{Settings: Settings{TimeoutMax: time.Hour, WasmMemory: 64, DefaultModel: "glm"}, DataURL: refuse("data_url"), CallbackURL: refuse("callback_url"), Steps: func(ownLanes bool) error {
-		own = ownLanes
-		return nil
-	}})
+	s := New(Options{Settings: Settings{TimeoutMax: time.Hour, WasmMemory: 64, DefaultModel: "glm"},
+		DataURL: refuse("data_url"), CallbackURL: refuse("callback_url")})
 	check := &checker{ctx: t.Context(), s: s, asked: true, known: Served{{Models: []string{"glm"}, Endpoints: []string{task.EndpointChat}}, {Models: []string{"http"}, Endpoints: []string{task.EndpointTool}}}}
 	http := task.TaskStep{HTTP: &task.HTTPTool{URL: "http://h/"}}
 	for name, c := range map[string]struct {
 		spec  task.Spec
 		field string // of the refusal; "": none
-		own   bool
 	}{
-		"a prompt":                      {task.Spec{Prompt: "p"}, "", false},
-		"an hour":                       {task.Spec{Prompt: "p", Timeout: task.Duration(time.Hour)}, "", false},
-		"more than an hour":             {task.Spec{Prompt: "p", Timeout: task.Duration(61 * time.Minute)}, "timeout", false},
-		"a callback":                    {task.Spec{Prompt: "p", CallbackURL: "http://inside/"}, "callback_url", false},
-		"data":                          {task.Spec{Prompt: "p", DataURL: "http://inside/"}, "data_url", false},
-		"a file of the operator's":      {task.Spec{Prompt: "p", DataURL: "file:///etc/hosts"}, "data_url", false},
-		"an unknown model":              {task.Spec{Prompt: "p", Model: "gpt"}, "model", false},
-		"a tool":                        {task.Spec{Steps: task.Steps{http}}, "", true},
-		"an unknown model of a step":    {task.Spec{Steps: task.Steps{http, {Prompt: "p", Model: "gpt"}}}, "steps[1].model", true},
-		"a module that no node has":     {task.Spec{Steps: task.Steps{{Wasm: &task.WasmTool{Module: "m"}}}}, "steps[0].wasm.module", true},
-		"a module with too much memory": {task.Spec{Steps: task.Steps{{Wasm: &task.WasmTool{Module: "m", MemoryMB: 65}}}}, "steps[0].wasm.memory_mb", true},
+		"a prompt":                   {task.Spec{Prompt: "p"}, ""},
+		"an hour":                    {task.Spec{Prompt: "p", Timeout: task.Duration(time.Hour)}, ""},
+		"more than an hour":          {task.Spec{Prompt: "p", Timeout: task.Duration(61 * time.Minute)}, "timeout"},
+		"a callback":                 {task.Spec{Prompt: "p", CallbackURL: "http://inside/"}, "callback_url"},
+		"data":                       {task.Spec{Prompt: "p", DataURL: "http://inside/"}, "data_url"},
+		"a file of the operator's":   {task.Spec{Prompt: "p", DataURL: "file:///etc/hosts"}, "data_url"},
+		"an unknown model":           {task.Spec{Prompt: "p", Model: "gpt"}, "model"},
+		"a tool":                     {task.Spec{Steps: task.Steps{http}}, ""},
+		"an unknown model of a step": {task.Spec{Steps: task.Steps{http, {Prompt: "p", Model: "gpt"}}}, "steps[1].model"},
+		"a module that no node has":  {task.Spec{Steps: task.Steps{{Wasm: &task.WasmTool{Module: "m"}}}}, "steps[0].wasm.module"},
+		"a module with too much memory": {task.Spec{Steps: task.Steps{{Wasm: &task.WasmTool{Module: "m", MemoryMB: 65}}}},
+			"steps[0].wasm.memory_mb"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			own = false
 			err := s.mayRun(tenant.With(t.Context(), "acme"), &c.spec, check)
 			if c.field == "" {
 				require.NoError(t, err)
@@ -56,7 +52,6 @@ func TestRules(t *testing.T) {
 				require.True(t, ok, "%v", err)
 				require.Equal(t, c.field, f.Key)
 			}
-			require.Equal(t, c.own, own, "steps that older nodes cannot read are told from others")
 		})
 	}
 }

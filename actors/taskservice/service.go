@@ -26,7 +26,6 @@ type Options struct {
 	Now    func() time.Time // the wall clock
 	Log    *slog.Logger     // nil: nothing is logged
 
-	Steps       func(ownLanes bool) error                                      // refuses steps in a form that a living node cannot read
 	Params      func() error                                                   // refuses reasoning_effort and params while a living node would ignore them
 	EnginesOf   func(ctx context.Context, nodes []cluster.Peer) Served         // what engines of other nodes serve
 	DataURL     func(url string) error                                         // refuses a URL that may never be read

@@ -86,7 +86,8 @@ func (d delegate) NotifyLeave(n *memberlist.Node) {
 	}
 }
 
-// NotifyAlive refuses a member of another cluster, or one that says nothing of itself.
+// NotifyAlive refuses a member of another cluster, one below Options.LevelMin, or one that says
+// nothing of itself.
 func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	_, err := d.member(n)
 	return err
@@ -124,6 +125,10 @@ func (d delegate) member(n *memberlist.Node) (Member, error) {
 	m, err := decodeMeta(n.Name, n.Meta)
 	if err == nil && m.Cluster != d.l.config.Label {
 		err = fmt.Errorf("the node belongs to cluster %q, this node to %q", m.Cluster, d.l.config.Label)
+	}
+	if err == nil && m.Knows < d.l.opt.LevelMin {
+		err = fmt.Errorf("the node's version %q is too old: it has feature level %d, and this node needs at least %d; upgrade that node",
+			m.Version, m.Knows, d.l.opt.LevelMin)
 	}
 	m.Gossip = address(n)
 	return m, err

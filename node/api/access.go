@@ -21,7 +21,6 @@ type Access struct {
 	Keys  *apikey.Keys
 	Audit *audit.Log
 
-	Rolled         func() error                        // nil: no node is there that is too old for keys, tenants, sinks, schedules and quotas
 	CallbackSecret func(tenant string) (string, error) // what a tenant's callbacks are signed with
 }
 
@@ -93,14 +92,6 @@ func (s *Server) countLimited(w http.ResponseWriter, who access.Caller, part *at
 	if s.limited != nil && who.Tenant != "" && (part.Load() || ok && rec.status == http.StatusTooManyRequests) {
 		s.limited(who.Tenant)
 	}
-}
-
-// rolled refuses to begin what a node of an older version could not go on with.
-func (s *Server) rolled() error {
-	if s.access.Rolled == nil {
-		return nil
-	}
-	return s.access.Rolled()
 }
 
 // open tells whether who shows no key is let in.

@@ -109,9 +109,6 @@ func (s *Server) createKey(ctx context.Context, in *createKeyInput) (*newKeyOutp
 		err = fault.New(fault.Refused, "api.keys", "", "only the operator can create keys for other tenants")
 		s.refused(ctx, who, "a key of tenant "+w.Tenant, err)
 	}
-	if err == nil {
-		err = s.rolled()
-	}
 	var out wire.NewKey
 	if err == nil {
 		id := apikey.NewID(who.Tenant+" "+who.Key, in.Request)

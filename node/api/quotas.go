@@ -92,9 +92,6 @@ func (s *Server) setQuota(ctx context.Context, in *setQuotaInput) (*quotaOutput,
 		err = s.tenantThere(ctx, spec.Tenant)
 	}
 	if err == nil {
-		err = s.rolled()
-	}
-	if err == nil {
 		err = s.audited(ctx, "quota.set", spec.Tenant, spec.Tenant, spec.String(), func() error { return s.quotas.Set(ctx, spec) })
 	}
 	if err != nil {
@@ -132,16 +129,12 @@ func (s *Server) applyQuotas(ctx context.Context, in *applyQuotasInput) (*applyQ
 		}
 		all, seen[spec.Tenant] = append(all, spec), true
 	}
-	err := s.rolled()
-	if err == nil {
-		do := func() error { return s.quotas.Apply(ctx, all) }
-		for _, spec := range all { // each tenant finds its own
-			then := do
-			do = func() error { return s.audited(ctx, "quota.set", spec.Tenant, spec.Tenant, spec.String(), then) }
-		}
-		err = do()
+	do := func() error { return s.quotas.Apply(ctx, all) }
+	for _, spec := range all { // each tenant finds its own
+		then := do
+		do = func() error { return s.audited(ctx, "quota.set", spec.Tenant, spec.Tenant, spec.String(), then) }
 	}
-	if err != nil {
+	if err := do(); err != nil {
 		return nil, s.problem(ctx, err)
 	}
 	return &applyQuotasOutput{wire.QuotaSet{Quotas: all}}, nil

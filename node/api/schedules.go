@@ -95,9 +95,6 @@ func (s *Server) createSchedule(w http.ResponseWriter, r *http.Request) {
 		err = whole.Validate()
 	}
 	if err == nil {
-		err = s.rolled()
-	}
-	if err == nil {
 		err = s.audited(r.Context(), "schedule.create", p.Name, tenant.From(r.Context()), p.Cron, func() (err error) {
 			st, err = s.schedules.Create(r.Context(), p)
 			return err

@@ -107,10 +107,7 @@ type sinksOutput struct {
 
 func (s *Server) createSink(ctx context.Context, in *createSinkInput) (*sinkOutput, error) {
 	var st sink.State
-	err := s.rolled()
-	if err == nil {
-		err = s.tenantThere(ctx, in.Tenant)
-	}
+	err := s.tenantThere(ctx, in.Tenant)
 	if err == nil {
 		err = s.changeFor(ctx, "sink.create", in.Tenant, in.Body.Name, func(ctx context.Context) (err error) {
 			st, err = s.sinks.Create(ctx, in.Body)

@@ -99,10 +99,7 @@ func (s *Server) newSource(w http.ResponseWriter, r *http.Request) (st feed.Stat
 		return st, "", inputProblem(err)
 	}
 	whose = r.URL.Query().Get("tenant")
-	if err = s.rolled(); err == nil {
-		err = s.tenantThere(r.Context(), whose)
-	}
-	if err == nil {
+	if err = s.tenantThere(r.Context(), whose); err == nil {
 		err = s.changeFor(r.Context(), "source.create", whose, d.Name, func(ctx context.Context) (err error) {
 			whose = tenant.From(ctx)
 			st, err = s.sources.Create(ctx, d)

@@ -6,8 +6,8 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// mayErase tells whether a shard's journals may be erased: a replica whose program does not know how could not go on. So all nodes that may have one,
-// or get one, must be here, and say that they do.
+// mayErase tells whether a shard's journals may be erased. The nodes of all its replicas must be
+// alive: only then is it known that they have at least LevelMin, which includes erasing.
 func (mb *Membership) mayErase(shard int) error {
 	for _, g := range mb.store.Groups() {
 		if g.Shard == shard {
@@ -20,9 +20,6 @@ func (mb *Membership) mayErase(shard int) error {
 func erasable(replicas []persistence.Replica, alive []cluster.Peer) error {
 	here := map[string]bool{}
 	for _, p := range alive {
-		if !p.Erases {
-			return fault.New(fault.Unavailable, "node.retention", p.Name, "the version of that node does not support deletion").WithRemedy("upgrade the node: nothing is deleted until all nodes support it")
-		}
 		here[p.Node] = true
 	}
 	for _, r := range replicas {

@@ -12,17 +12,13 @@ import (
 
 func TestErasable(t *testing.T) {
 	replicas := []persistence.Replica{{ID: 1, Node: "n1"}, {ID: 2, Node: "n2"}}
-	peer := func(node string, erases bool) cluster.Peer {
-		return cluster.Peer{Name: node, Node: node, Erases: erases}
-	}
+	peer := func(node string) cluster.Peer { return cluster.Peer{Name: node, Node: node} }
 	for name, c := range map[string]struct {
 		alive []cluster.Peer
 		ok    bool
 	}{
-		"all can":                      {alive: []cluster.Peer{peer("n1", true), peer("n2", true), peer("n3", true)}, ok: true},
-		"a replica's node cannot":      {alive: []cluster.Peer{peer("n1", true), peer("n2", false)}},
-		"one that may get one cannot":  {alive: []cluster.Peer{peer("n1", true), peer("n2", true), peer("n3", false)}},
-		"a replica's node is not here": {alive: []cluster.Peer{peer("n1", true), peer("n3", true)}},
+		"all are here":                 {alive: []cluster.Peer{peer("n1"), peer("n2"), peer("n3")}, ok: true},
+		"a replica's node is not here": {alive: []cluster.Peer{peer("n1"), peer("n3")}},
 	} {
 		err := erasable(replicas, c.alive)
 		require.Equal(t, c.ok, err == nil, "%s: %v", name, err)

@@ -135,8 +135,10 @@ func (mb *Membership) Start(ctx context.Context) (err error) {
 		advertise = net.JoinHostPort(advertise, strconv.Itoa(base))
 	}
 	if mb.list, err = members.Start(members.Options{
-		Self:   members.Member{Name: mb.id.Name, Cluster: mb.id.Cluster, Zone: c.Zone, Version: mb.o.Version, Keys: tellKeys(mb.o.Keys), Knows: KnowsAll},
+		Self: members.Member{Name: mb.id.Name, Cluster: mb.id.Cluster, Zone: c.Zone, Version: mb.o.Version,
+			Keys: tellKeys(mb.o.Keys), Knows: LevelCurrent},
 		Listen: at(0), Advertise: advertise, Keys: mb.id.GossipKeys, Join: c.Seeds(), Discover: mb.o.Discover, Newer: mb.o.Newer, Log: mb.o.Log,
+		LevelMin:   LevelMin,
 		OnConflict: mb.o.Fatal,
 		OnRumor:    mb.merged, Merge: mb.merged,
 		State: func() []byte {

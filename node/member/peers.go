@@ -62,7 +62,8 @@ func (p *peers) refresh() (gone []string) {
 	s := &snapshot{byName: map[string]members.Member{}, byNode: map[string]members.Member{}, former: map[string]string{}}
 	here := map[string]bool{}
 	for _, m := range p.list.Members() {
-		s.alive = append(s.alive, cluster.Peer{Name: m.Name, Node: m.Node, Boot: m.Boot, Engines: m.Engines, Erases: m.Knows >= KnowsErase, Seconds: m.Knows >= KnowsLanes, Bytes: m.Knows >= KnowsBytes, Places: m.Knows >= KnowsPlaces, Coming: m.Knows >= KnowsComing})
+		s.alive = append(s.alive, cluster.Peer{Name: m.Name, Node: m.Node, Boot: m.Boot, Engines: m.Engines,
+			Erases: true, Seconds: true, Bytes: true, Places: true, Coming: m.Knows >= LevelReservations})
 		s.byName[m.Name] = m
 		here[m.Name] = true
 	}

@@ -7,26 +7,25 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// What a node tells others that it knows (members.Member.Knows). A number is added with what a node of the version before cannot own or
-// route, however well it skips what it does not know; it stands for all before it.
+// A feature level is one number that tells which features the program of a node supports. Each
+// level includes the lower ones. Nodes announce theirs by gossip (members.Member.Knows), and
+// released versions compare it with these numbers, so a number never changes its meaning.
+//
+// Add a level for a feature that a node of the previous version cannot own or route. Set
+// LevelCurrent to it, and call VersionGate before the feature is used.
 const (
-	KnowsTenants  = 1  // keys, tenants, the audit log, sinks
-	KnowsErase    = 2  // persistence.Write.Erase: what is deleted for good
-	KnowsWhen     = 3  // schedules, dead tasks that were tried again, quotas
-	KnowsSteps    = 4  // steps that are objects
-	KnowsBytes    = 5  // quotas of bytes
-	KnowsLanes    = 6  // steps with a model of their own, tools, and second runs for other nodes
-	KnowsPlaces   = 7  // tasks that keep their place in the queue, and attempts that are given back at a stop
-	KnowsComing   = 8  // bytes of files and parts that are not whole yet, in quotas
-	KnowsTables   = 9  // batches whose input is a table
-	KnowsSettings = 10 // settings that change at run time
-	KnowsSources  = 11 // sources and sinks of message brokers
-	KnowsParams   = 12 // reasoning_effort and params of tasks and steps
-	KnowsAll      = KnowsParams
+	LevelMin          = 7  // the oldest released version; gossip refuses nodes below it
+	LevelReservations = 8  // quotas count the bytes of unfinished uploads
+	LevelTables       = 9  // batches whose input is a table
+	LevelSettings     = 10 // settings that change at run time
+	LevelBrokers      = 11 // sources and sinks of message brokers
+	LevelParams       = 12 // reasoning_effort and params of tasks and steps
+	LevelCurrent      = LevelParams
 )
 
-// VersionGate refuses what a living node does not know: its shards could be asked for it. One that is down and comes back old makes that
-// unavailable on its shards until it is upgraded, and loses nothing.
+// VersionGate refuses a feature while a living node is below its feature level, because the shards
+// of that node could be asked for it. If such a node is down and returns later, the feature is
+// unavailable on its shards until it is upgraded, and no data is lost.
 func VersionGate(all []Known, level int, what string) error {
 	var old []string
 	for _, m := range all {

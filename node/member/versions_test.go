@@ -11,15 +11,15 @@ import (
 
 // TestWhatNotAllNodesKnowIsNotBegun: an older node that lives refuses it, one that is gone does not.
 func TestWhatNotAllNodesKnowIsNotBegun(t *testing.T) {
-	now := Known{Member: members.Member{Name: "a", Knows: KnowsAll}, Alive: true}
-	later := Known{Member: members.Member{Name: "b", Knows: KnowsAll + 1}, Alive: true}
-	old := Known{Member: members.Member{Name: "c", Version: "v0.9"}, Alive: true}
-	require.NoError(t, VersionGate([]Known{now, later}, KnowsTenants, "keys"))
-	err := VersionGate([]Known{now, old, later}, KnowsTenants, "keys")
+	now := Known{Member: members.Member{Name: "a", Knows: LevelCurrent}, Alive: true}
+	later := Known{Member: members.Member{Name: "b", Knows: LevelCurrent + 1}, Alive: true}
+	old := Known{Member: members.Member{Name: "c", Version: "v0.9", Knows: LevelMin}, Alive: true}
+	require.NoError(t, VersionGate([]Known{now, later}, LevelTables, "a table"))
+	err := VersionGate([]Known{now, old, later}, LevelTables, "a table")
 	require.Equal(t, fault.Conflict, fault.KindOf(err))
 	require.ErrorContains(t, err, "c (v0.9)")
 	old.Alive = false
-	require.NoError(t, VersionGate([]Known{now, old}, KnowsTenants, "keys"))
+	require.NoError(t, VersionGate([]Known{now, old}, LevelTables, "a table"))
 }
 
 func TestMixedVersions(t *testing.T) {

@@ -18,11 +18,13 @@ func (t *Task) lost(c *context, m *task.Lost, crashed bool) {
 		return
 	}
 	if p, reason := r.RepairOf(m.Err); p != nil {
-		c.Commit(task.Fact{Event: task.AttemptFailed, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err), Until: now, Repair: p, Reason: reason, Kept: len(p.Text), Keeps: t.policy().places()})
+		c.Commit(task.Fact{Event: task.AttemptFailed, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err),
+			Until: now, Repair: p, Reason: reason, Kept: len(p.Text), Keeps: true})
 		return
 	}
 	if fitsElsewhere(&r, m.Err) {
-		c.Commit(task.Fact{Event: task.Returned, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err), Reason: "it is too long for engine " + engineOf(&r) + ": another engine may have a longer context", Keeps: t.policy().places()})
+		c.Commit(task.Fact{Event: task.Returned, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err),
+			Reason: "it is too long for engine " + engineOf(&r) + ": another engine may have a longer context", Keeps: true})
 		return
 	}
 	if free, bounded := costsNoTry(&r, m.Err); free {
@@ -64,7 +66,7 @@ func (t *Task) returned(c *context, m *task.Return) {
 		t.lost(c, &task.Lost{Attempt: m.Attempt, Epoch: m.Epoch, Err: fault.New(fault.Unavailable, "task", c.ID(), "%s", m.Reason)}, false)
 		return
 	}
-	c.Commit(task.Fact{Event: task.Returned, At: clock(c), Attempt: r.Attempt, Reason: m.Reason, Free: m.Free, Keeps: t.policy().places()})
+	c.Commit(task.Fact{Event: task.Returned, At: clock(c), Attempt: r.Attempt, Reason: m.Reason, Free: m.Free, Keeps: true})
 }
 
 // crashesFree is how many processes may die in a row while they run a task before it is a suspect: then each costs it a try.
@@ -75,11 +77,11 @@ const crashesFree = 2
 func (t *Task) runningTooLong(c *context) {
 	r, now := c.State(), clock(c)
 	gone := whyGone(&r, c.Owner())
-	crashed := gone != "" && r.Boot != "" && t.policy().places() // who stops in order returns what runs; nodes of the version before do not
+	crashed := gone != "" && r.Boot != "" // a node that stops in order returns its attempts
 	switch {
 	case t.expired(c, now):
 	case gone != "" && r.Moves < t.policy().MovesMax && (!crashed || r.Crashes < crashesFree):
-		c.Commit(task.Fact{Event: task.OwnerMoved, At: now, Attempt: r.Attempt, Reason: gone, Crashed: crashed, Keeps: t.policy().places()})
+		c.Commit(task.Fact{Event: task.OwnerMoved, At: now, Attempt: r.Attempt, Reason: gone, Crashed: crashed, Keeps: true})
 	case gone != "":
 		if crashed {
 			gone += fmt.Sprintf(" while this task was running, which is failure number %d in a row", r.Crashes+1)

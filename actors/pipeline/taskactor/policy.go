@@ -22,9 +22,6 @@ type Policy struct {
 	BackoffMax  time.Duration
 	SlowFactor  int                            // an Overloaded engine is asked again this many times later
 	MovesMax    int                            // attempts that were lost with their node, or on the way, before they count as failures
-	Fair        func() bool                    // all nodes know queues of tenants, so that whoever owns the shard finds the row of a new task; nil: they do
-	Bytes       func() bool                    // all nodes count what is kept, so that whoever erases a task takes its bytes off; nil: they do
-	Places      func() bool                    // all nodes find the row of a task that keeps its place, and return what runs when they stop; nil: they do
 	Abort       func(UnderWay)                 // tells the node of an attempt that its task has ended; it may not arrive. nil: nobody is told
 	Ended       func(id string, r task.Record) // is told of each task that became final, once it is durable; nil: nobody is
 	Jitter      func() float64                 // in [0,1)
@@ -55,16 +52,6 @@ func (p *Policy) attemptLimit(r *task.Record) time.Duration {
 	}
 	return p.TimeoutMax
 }
-
-// kept is what is counted of so many bytes.
-func (p *Policy) kept(bytes int) int {
-	if p.Bytes != nil && !p.Bytes() {
-		return 0
-	}
-	return bytes
-}
-
-func (p *Policy) places() bool { return p.Places == nil || p.Places() }
 
 func (p *Policy) attempts(s *task.Spec) int {
 	if s.Retry != nil && s.Retry.Attempts > 0 {

@@ -97,7 +97,9 @@ func (t *Task) behavior(r task.Record) entity.Behavior[task.Record, task.Fact] {
 func (t *Task) none(c *context) {
 	switch m := c.Message().(type) {
 	case *task.Submit:
-		c.Commit(task.Fact{Event: task.Submitted, At: clock(c), Spec: m.Spec, Model: m.Model, Trace: m.Trace, TraceState: m.TraceState, Baggage: m.Baggage, Line: m.Line, Fair: t.policy().Fair == nil || t.policy().Fair(), Dated: m.Spec.CallbackURL != "", Kept: t.policy().kept(m.Spec.Bytes() + len(m.Baggage))})
+		c.Commit(task.Fact{Event: task.Submitted, At: clock(c), Spec: m.Spec, Model: m.Model,
+			Trace: m.Trace, TraceState: m.TraceState, Baggage: m.Baggage, Line: m.Line,
+			Fair: true, Dated: m.Spec.CallbackURL != "", Kept: m.Spec.Bytes() + len(m.Baggage)})
 		c.Reply(task.Accepted{Version: 1, State: task.Pending})
 	case entity.Wake:
 	default:
@@ -169,8 +171,8 @@ func (t *Task) running(c *context) {
 		}
 		answer := m.Answer
 		answer.Reasoning = r.LimitReasoning(answer.Reasoning, e == task.Answered)
-		kept := t.policy().kept(len(answer.Text) + len(answer.Reasoning) + len(answer.Body))
-		c.Commit(task.Fact{Event: e, At: clock(c), Attempt: m.Attempt, Answer: &answer, Kept: kept, Keeps: e == task.StepDone && t.policy().places()})
+		kept := len(answer.Text) + len(answer.Reasoning) + len(answer.Body)
+		c.Commit(task.Fact{Event: e, At: clock(c), Attempt: m.Attempt, Answer: &answer, Kept: kept, Keeps: e == task.StepDone})
 	case *task.Lost:
 		if m.Attempt != r.Attempt || m.Epoch != r.Epoch {
 			t.late(c)

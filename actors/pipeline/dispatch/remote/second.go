@@ -135,7 +135,7 @@ func (f *Service) Second(w *task.Work) bool {
 func able(peers []cluster.Peer, self string) map[string]string {
 	boots := map[string]string{}
 	for _, p := range peers {
-		if p.Name != self && p.Engines > 0 && p.Seconds && p.Boot != "" {
+		if p.Name != self && p.Engines > 0 && p.Boot != "" {
 			boots[p.Name] = p.Boot
 		}
 	}

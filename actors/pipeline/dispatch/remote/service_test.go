@@ -186,10 +186,9 @@ func TestRoll(t *testing.T) {
 
 func TestWhoMayBeAskedForSecondRuns(t *testing.T) {
 	require.Equal(t, map[string]string{"y": "2"}, able([]cluster.Peer{
-		{Name: "x", Boot: "1", Engines: 1, Seconds: true}, // this one
-		{Name: "y", Boot: "2", Engines: 1, Seconds: true},
-		{Name: "old", Boot: "3", Engines: 1},
-		{Name: "none", Boot: "4", Seconds: true},
+		{Name: "x", Boot: "1", Engines: 1}, // this one
+		{Name: "y", Boot: "2", Engines: 1},
+		{Name: "none", Boot: "4"},
 	}, "x"))
 }
 
