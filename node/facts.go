@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/open-autoglm/autoglm/cluster"
@@ -70,32 +69,15 @@ type told struct {
 func (s *service) ask(ctx context.Context, alive []cluster.Peer) map[string]told {
 	ctx, cancel := context.WithTimeout(ctx, factsWithin)
 	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
 	all := map[string]told{}
-	for _, p := range alive {
-		wg.Go(func() {
-			var t told
-			if p.Name == s.id {
-				t.facts = s.facts()
-			} else {
-				sent := s.now()
-				body, err := s.sys.Router.CallNode(ctx, p.Name, opFacts, nil)
-				received := s.now()
-				if err == nil {
-					err = json.Unmarshal(body, &t.facts)
-				}
-				t.err = err
-				if !t.Now.IsZero() {
-					t.offset = new(clockOffset(sent, t.Now, received))
-				}
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all[p.Name] = t
-		})
+	sent := s.now()
+	for r := range cluster.AskAll(ctx, s.sys.Router, alive, opFacts, nil, func() (facts, error) { return s.facts(), nil }) {
+		t := told{facts: r.Value, err: r.Err}
+		if r.Node != s.id && !t.Now.IsZero() {
+			t.offset = new(clockOffset(sent, t.Now, s.now()))
+		}
+		all[r.Node] = t
 	}
-	wg.Wait()
 	return all
 }
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/metrics"
+	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -36,33 +36,13 @@ func (s *service) serveHistory(_ context.Context, _ string, body []byte) ([]byte
 func (s *service) History(ctx context.Context, tenant string, p api.Period) (h api.History) {
 	ctx, cancel := context.WithTimeout(ctx, historyWithin)
 	defer cancel()
-	ask, err := json.Marshal(historyAsk{tenant, p.First, p.Steps})
-	if err != nil {
-		panic(err) // a name and numbers always encode
+	local := func() ([]metrics.Point, error) { return s.sys.History().Since(tenant, p.First, p.Steps), nil }
+	for r := range cluster.AskAll(ctx, s.sys.Router, s.sys.Router.Alive(), opHistory, historyAsk{tenant, p.First, p.Steps}, local) {
+		if r.Err != nil {
+			h.Missing = append(h.Missing, r.Node)
+		}
+		h.Points = append(h.Points, r.Value...)
 	}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, peer := range s.sys.Router.Alive() {
-		wg.Go(func() {
-			var points []metrics.Point
-			var err error
-			if peer.Name == s.id {
-				points = s.sys.History().Since(tenant, p.First, p.Steps)
-			} else {
-				var body []byte
-				if body, err = s.sys.Router.CallNode(ctx, peer.Name, opHistory, ask); err == nil {
-					err = json.Unmarshal(body, &points)
-				}
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				h.Missing = append(h.Missing, peer.Name)
-			}
-			h.Points = append(h.Points, points...)
-		})
-	}
-	wg.Wait()
 	slices.Sort(h.Missing)
 	return h
 }

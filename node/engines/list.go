@@ -4,13 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/engine/process"
+	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/node/api/status"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
@@ -152,19 +153,9 @@ func (t *Table) Serve(_ context.Context, from string, body []byte) ([]byte, erro
 	return json.Marshal(all)
 }
 
-// enginesOn does it on one node.
-func (t *Table) on(ctx context.Context, node string, q engineAsk) (all []wire.EngineEntry, err error) {
-	if node == t.node {
-		return t.here(q)
-	}
-	body, err := json.Marshal(q)
-	if err == nil {
-		body, err = t.sys.Router.CallNode(ctx, node, Op, body)
-	}
-	if err == nil {
-		err = json.Unmarshal(body, &all)
-	}
-	return all, err
+// ask sends a request to the tables of some nodes.
+func (t *Table) ask(ctx context.Context, peers []cluster.Peer, q engineAsk) iter.Seq[cluster.NodeReply[[]wire.EngineEntry]] {
+	return cluster.AskAll(ctx, t.sys.Router, peers, Op, q, func() ([]wire.EngineEntry, error) { return t.here(q) })
 }
 
 // EngineTable shows the engines of all nodes.
@@ -183,55 +174,34 @@ func (t *Table) ChangeEngine(ctx context.Context, node, do, name string, spec wi
 	}
 	ctx, cancel := context.WithTimeout(ctx, enginesWithin)
 	defer cancel()
-	alive := node == t.node
-	for _, p := range t.sys.Router.Alive() {
-		alive = alive || p.Name == node
+	named := slices.DeleteFunc(slices.Clone(t.sys.Router.Alive()), func(p cluster.Peer) bool { return p.Name != node })
+	replies := slices.Collect(t.ask(ctx, named, q))
+	if len(replies) == 0 {
+		return wire.Engines{}, fault.New(fault.NotFound, "node.engines", node, "no running node has this name").
+			WithRemedy("run autoglm cluster status for a list of nodes")
 	}
-	if !alive {
-		return wire.Engines{}, fault.New(fault.NotFound, "node.engines", node, "no running node has this name").WithRemedy("run autoglm cluster status for a list of nodes")
-	}
-	all, err := t.on(ctx, node, q)
-	return wire.Engines{Engines: all}, err
+	return wire.Engines{Engines: replies[0].Value}, replies[0].Err
 }
 
 func (t *Table) everywhere(ctx context.Context, q engineAsk) (wire.Engines, error) {
 	ctx, cancel := context.WithTimeout(ctx, enginesWithin)
 	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
 	out := wire.Engines{Engines: []wire.EngineEntry{}, Silent: map[string]string{}}
 	var first error
-	for _, node := range t.nodeNames() {
-		wg.Go(func() {
-			all, err := t.on(ctx, node, q)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				out.Silent[node] = fault.Shown(err)
-				if first == nil || fault.KindOf(first) == fault.NotFound {
-					first = err
-				}
+	for r := range t.ask(ctx, t.sys.Router.Alive(), q) {
+		if r.Err != nil {
+			out.Silent[r.Node] = fault.Shown(r.Err)
+			if first == nil || fault.KindOf(first) == fault.NotFound {
+				first = r.Err
 			}
-			out.Engines = append(out.Engines, all...)
-		})
+		}
+		out.Engines = append(out.Engines, r.Value...)
 	}
-	wg.Wait()
 	slices.SortStableFunc(out.Engines, func(a, b wire.EngineEntry) int { return strings.Compare(a.Node, b.Node) })
 	if len(out.Engines) > 0 || q.Do == "list" {
 		return out, nil
 	}
 	return out, first // nobody did it
-}
-
-// nodeNames are the living nodes, this one first.
-func (t *Table) nodeNames() []string {
-	names := []string{t.node}
-	for _, p := range t.sys.Router.Alive() {
-		if p.Name != t.node {
-			names = append(names, p.Name)
-		}
-	}
-	return names
 }
 
 // engineStatus shows an inference actor's state as the API does.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -98,30 +98,15 @@ func (s *Settings) Nodes(ctx context.Context, revision uint64, wait time.Duratio
 	ctx, cancel := context.WithTimeout(ctx, wait+answerWithin)
 	defer cancel()
 	q := appliedAsk{revision, wait}
-	peers := s.o.Router.Alive()
-	all := make([]NodeApplied, len(peers))
-	var wg sync.WaitGroup
-	for i, p := range peers {
-		wg.Go(func() {
-			all[i].Node = p.Name
-			if p.Name == s.o.Router.Self() {
-				all[i].Applied = s.tries(ctx, q)
-				return
-			}
-			body, err := json.Marshal(q)
-			if err == nil {
-				body, err = s.o.Router.CallNode(ctx, p.Name, opApplied, body)
-			}
-			if err == nil {
-				err = json.Unmarshal(body, &all[i].Applied)
-			}
-			if fault.KindOf(err) == fault.Invalid {
-				err = fault.New(fault.Invalid, "settings.nodes", "", "the version of this node does not support changes at run time").WithRemedy("upgrade it")
-			}
-			all[i].Err = err
-		})
+	var all []NodeApplied
+	local := func() (Applied, error) { return s.tries(ctx, q), nil }
+	for r := range cluster.AskAll(ctx, s.o.Router, s.o.Router.Alive(), opApplied, q, local) {
+		if fault.KindOf(r.Err) == fault.Invalid {
+			r.Err = fault.New(fault.Invalid, "settings.nodes", "", "the version of this node does not support changes at run time").
+				WithRemedy("upgrade it")
+		}
+		all = append(all, NodeApplied{r.Node, r.Value, r.Err})
 	}
-	wg.Wait()
 	slices.SortFunc(all, func(a, b NodeApplied) int { return cmp.Compare(a.Node, b.Node) })
 	return all
 }

@@ -153,36 +153,10 @@ func (l *lender) inherit(ctx context.Context, o *cluster.Owner) {
 func (l *lender) askAll(ctx context.Context, epoch uint64) *Handed {
 	ctx, cancel := context.WithTimeout(ctx, handWithin)
 	defer cancel()
-	body, err := json.Marshal(Heir{epoch})
-	if err != nil {
-		return nil
-	}
-	answers, asked := make(chan *Handed), 0
-	for _, p := range l.router.Alive() {
-		if p.Name == l.router.Self() {
-			continue
-		}
-		asked++
-		go func() { // ends with ctx
-			var h *Handed
-			out, err := l.router.CallNode(ctx, p.Name, opHand, body)
-			if err != nil || json.Unmarshal(out, &h) != nil { // also a node of the version before
-				h = nil
-			}
-			select {
-			case answers <- h:
-			case <-ctx.Done():
-			}
-		}()
-	}
-	for ; asked > 0; asked-- {
-		select {
-		case h := <-answers:
-			if h != nil {
-				return h
-			}
-		case <-ctx.Done():
-			return nil
+	local := func() (*Handed, error) { return nil, nil } // only other nodes can have it
+	for r := range cluster.AskAll(ctx, l.router, l.router.Alive(), opHand, Heir{epoch}, local) {
+		if r.Err == nil && r.Value != nil {
+			return r.Value
 		}
 	}
 	return nil
