@@ -16,6 +16,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/node/api/limits"
+	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/registry"
 )
 
@@ -102,7 +103,7 @@ func (c ClusterConfig) Registries() []string {
 
 // EngineConfig is one engine. In YAML, in a flag and in the environment its URL alone will do.
 //
-// A new setting needs a field here and one of the same name in wire.EngineSpec. Tag only names the engines that take it.
+// Declare a new setting in wire.EngineSettings. The tag "only" names the engines that take it.
 type EngineConfig struct {
 	URL         string        `koanf:"url" doc:"embedded, command, echo, http(s)://host[:port][/v1] or unix:///path."`
 	Name        string        `koanf:"name" doc:"Name of the engine in task histories and metrics; the prefix of worker names for an embedded engine. Empty: derived from the URL."`
@@ -139,6 +140,8 @@ type EngineConfig struct {
 	Command []string          `koanf:"command" only:"command" doc:"Program and arguments of any other server with an OpenAI-compatible API. These are templates with .Path .Model .Host .Port .Socket .Slots .Ctx .GPU."`
 	Args    []string          `koanf:"args" only:"command" doc:"Further arguments of the preset or command, like [--dtype, half]. They are not templates."`
 	Env     map[string]string `koanf:"env" only:"command" doc:"Additional environment variables of the command, also templates."`
+
+	wire.EngineSettings `koanf:",squash"`
 }
 
 // CostConfig is the price of a million tokens.

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -95,7 +94,7 @@ func (e *EngineConfig) check(w *wrong, prefix string) bool {
 	e.checkParams(w, prefix)
 	e.checkHeaders(w, prefix)
 	e.checkNames(w, prefix)
-	for f, v := range reflect.ValueOf(e).Elem().Fields() {
+	for f, v := range engineFields(e) {
 		switch field, is := prefix+f.Tag.Get("koanf"), "set, but the engine is "+e.URL; f.Tag.Get("only") {
 		case "processes":
 			w.when(isSet(v) && !embedded && !command, field, is, "remove it: it works only with url: embedded and url: command")

@@ -213,31 +213,62 @@ func TestAnOldFilesEnginesTakeWhatTheyTook(t *testing.T) {
 	require.False(t, cfg.TakesUnnamed())
 }
 
-// TestTheAPIHasEverySettingOfAnEngine: one that either side lacks would be lost when an engine is loaded, swapped or started again.
-func TestTheAPIHasEverySettingOfAnEngine(t *testing.T) {
-	var c EngineConfig
-	for f, v := range reflect.ValueOf(&c).Elem().Fields() {
-		switch f.Type.Kind() {
-		case reflect.String:
-			v.SetString("http://h")
-		case reflect.Int, reflect.Int64:
-			v.SetInt(1)
-		case reflect.Slice:
-			v.Set(reflect.ValueOf([]string{"x"}))
-		case reflect.Map:
-			v.Set(reflect.MakeMap(f.Type))
-			v.SetMapIndex(reflect.ValueOf("x"), reflect.ValueOf("1").Convert(f.Type.Elem()))
-		default:
-			v.Set(reflect.New(f.Type.Elem()))
+// fill sets v, and each field inside it, to a value that is not zero.
+func fill(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString("1")
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		fill(v.Index(0))
+	case reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(reflect.ValueOf("x"), reflect.ValueOf("1").Convert(v.Type().Elem()))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem())
+	case reflect.Struct:
+		for _, field := range v.Fields() {
+			fill(field)
 		}
-		_, there := reflect.TypeFor[wire.EngineSpec]().FieldByName(f.Name)
-		require.Equal(t, f.Name != "Name" && f.Name != "Timeout", there, "%s: wire.EngineSpec", f.Name)
+	default:
+		v.Set(reflect.ValueOf(1).Convert(v.Type()))
 	}
-	spec := SpecOf(&c)
-	for f, v := range reflect.ValueOf(spec).Fields() {
-		require.True(t, isSet(v), f.Name)
-	}
+}
+
+// TestNoSettingOfAnEngineIsLost follows every setting through a load, a swap and a restart.
+func TestNoSettingOfAnEngineIsLost(t *testing.T) {
+	var c EngineConfig
+	var spec wire.EngineSpec
+	fill(reflect.ValueOf(&c).Elem())
+	fill(reflect.ValueOf(&spec).Elem())
+	require.Equal(t, spec, SpecOf(&c))
+
+	loaded, _ := EngineOf(c.Name, spec) // no valid engine has all settings
+	require.Equal(t, EngineCommand, loaded.URL)
+	loaded.URL, loaded.Timeout = c.URL, c.Timeout // the API has no timeout
+	require.Equal(t, c, loaded)
+
 	merged := MergeSpecs(wire.EngineSpec{}, spec)
 	merged.Default = spec.Default // stays as it is in a swap
 	require.Equal(t, spec, merged)
+
+	stored, err := json.Marshal(spec)
+	require.NoError(t, err)
+	var restored wire.EngineSpec
+	require.NoError(t, json.Unmarshal(stored, &restored))
+	require.Equal(t, spec, restored)
+
+	for f := range engineFields(&spec) {
+		setting, _ := reflect.TypeFor[EngineConfig]().FieldByName(f.Name)
+		require.Equal(t, setting.Tag.Get("koanf")+",omitempty", f.Tag.Get("json"), "%s needs one name in the file and the API", f.Name)
+		require.NotEmpty(t, setting.Tag.Get("doc"), f.Name)
+	}
+}
+
+func TestAMismatchOfEngineSettingsIsNotSkipped(t *testing.T) {
+	require.Panics(t, func() { copySettings(&wire.EngineSpec{}, &struct{ Unknown int }{}) })
+	require.Panics(t, func() { copySettings(&wire.EngineSpec{}, &struct{ Slots int64 }{}) })
 }

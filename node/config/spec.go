@@ -3,6 +3,8 @@ package config
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"iter"
 	"maps"
 	"net/url"
 	"path/filepath"
@@ -22,8 +24,8 @@ var engineForm = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
 // EngineOf checks what somebody asks for over the API. An environment variable would go to whatever URL they name, so only those that are meant
 // for it may.
 func EngineOf(name string, s wire.EngineSpec) (EngineConfig, error) {
-	c := EngineConfig{Name: name}
-	copyAlike(&c, &s)
+	c := EngineConfig{Name: name, Cost: (*CostConfig)(s.Cost)}
+	copySettings(&c, &s)
 	var w wrong
 	if l := s.Limits; l != nil {
 		c.Limits = &LimitsConfig{CPU: l.CPU, IOWeight: l.IOWeight, Nice: l.Nice}
@@ -85,7 +87,8 @@ func (e *EngineConfig) checkEnv(w *wrong, prefix string, own []EngineConfig) {
 
 // SpecOf is an engine as the API has it.
 func SpecOf(c *EngineConfig) (s wire.EngineSpec) {
-	copyAlike(&s, c)
+	copySettings(&s, c)
+	s.Cost = (*wire.EngineCost)(c.Cost)
 	if l := c.Limits; l != nil {
 		s.Limits = &wire.EngineLimits{CPU: l.CPU, IOWeight: l.IOWeight, Nice: l.Nice}
 		if l.Memory > 0 {
@@ -98,12 +101,33 @@ func SpecOf(c *EngineConfig) (s wire.EngineSpec) {
 	return s
 }
 
-// copyAlike copies the fields that two structs have under the same name, where their types differ in tags at most.
-func copyAlike(to, from any) {
-	dst, src := reflect.ValueOf(to).Elem(), reflect.ValueOf(from).Elem()
-	for f, v := range src.Fields() {
-		if d := dst.FieldByName(f.Name); d.IsValid() && d.Kind() == v.Kind() && v.CanConvert(d.Type()) {
-			d.Set(v.Convert(d.Type()))
+// copySettings copies between an EngineConfig and a wire.EngineSpec. A field that the destination
+// lacks, or has with another type, is a programming error: it panics in every test of an engine.
+func copySettings(to, from any) {
+	dst := reflect.ValueOf(to).Elem()
+	for f, v := range engineFields(from) {
+		switch f.Name {
+		case "Name", "Timeout": // only the configuration has them, and a swap keeps them
+		case "Limits", "Cost": // their types differ, so the caller converts them
+		default:
+			d := dst.FieldByName(f.Name)
+			if !d.IsValid() || d.Type() != f.Type {
+				panic(fmt.Sprintf("%T has no field %s of type %s: declare it in wire.EngineSettings", to, f.Name, f.Type))
+			}
+			d.Set(v)
+		}
+	}
+}
+
+// engineFields yields the settings of an *EngineConfig or a *wire.EngineSpec, including those of
+// the embedded wire.EngineSettings.
+func engineFields(engine any) iter.Seq2[reflect.StructField, reflect.Value] {
+	v := reflect.ValueOf(engine).Elem()
+	return func(yield func(reflect.StructField, reflect.Value) bool) {
+		for _, f := range reflect.VisibleFields(v.Type()) {
+			if !f.Anonymous && !yield(f, v.FieldByIndex(f.Index)) {
+				return
+			}
 		}
 	}
 }
@@ -134,7 +158,7 @@ func MergeSpecs(s, more wire.EngineSpec) wire.EngineSpec {
 	}
 	more.Default = nil // who comes into an engine's place inherits it
 	dst := reflect.ValueOf(&s).Elem()
-	for f, v := range reflect.ValueOf(more).Fields() {
+	for f, v := range engineFields(&more) {
 		if isSet(v) {
 			dst.FieldByIndex(f.Index).Set(v)
 		}

@@ -35,7 +35,17 @@ type EngineSpec struct {
 	MaxTokens       int                        `json:"max_tokens,omitempty" doc:"Maximum number of answer tokens for tasks that set none. 0: the engine decides."`
 	ReasoningEffort string                     `json:"reasoning_effort,omitempty" maxLength:"16" doc:"How much the model thinks for tasks that do not say: none, minimal, low, medium, high, xhigh or max."`
 	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of each request. The params of a task replace them one by one."`
+
+	EngineSettings
 }
+
+// EngineSettings is the one place to declare a new setting of an engine. EngineSpec and
+// node.EngineConfig both embed it, so a field with the tags json, koanf and doc is part of the API,
+// of the configuration file and of the stored engines.
+//
+// The other fields of the two types cannot move here, because Go programs name them in struct
+// literals, where an embedded field cannot be named.
+type EngineSettings struct{}
 
 // EngineCost is the price of a million tokens.
 type EngineCost struct {
