@@ -28,7 +28,8 @@ func TestChaos(t *testing.T) {
 		t.Skip("kills processes for a minute")
 	}
 	// The short version has no time for long pauses.
-	o := chaosOptions(t, built(t, "autoglm"), 5, "kill-one", "kill-owner", "kill-coordinator", "kill-all", "stop-1s", "restart-one", "wipe-one")
+	o := chaosOptions(t, withTags(t, "chaos"), 5,
+		"kill-one", "kill-owner", "kill-coordinator", "kill-all", "stop-1s", "restart-one", "wipe-one")
 	report, err := chaos.Run(t.Context(), o)
 	if report != nil {
 		t.Log(report)
@@ -63,7 +64,7 @@ func TestChaosQuota(t *testing.T) {
 	if testing.Short() {
 		t.Skip("kills processes for half a minute")
 	}
-	o := chaosOptions(t, built(t, "autoglm"), 3, "kill-one", "kill-owner", "stop-1s")
+	o := chaosOptions(t, withTags(t, "chaos"), 3, "kill-one", "kill-owner", "stop-1s")
 	o.System = 50_000
 	report, err := chaos.RunQuota(t.Context(), o, 16)
 	require.NoError(t, err)
@@ -74,12 +75,15 @@ func TestChaosQuota(t *testing.T) {
 	}
 }
 
-// withBank builds an autoglm whose nodes have the bank. The one in bin has no such kinds, for it is the product: nobody is to find accounts in
-// it. All but the last package is in the build cache, from bin/autoglm.
-func withBank(t *testing.T) string {
+// withBank builds an autoglm whose nodes have the bank.
+func withBank(t *testing.T) string { return withTags(t, "bank,chaos") }
+
+// withTags builds an autoglm with parts that the product in bin does not have. All but the last
+// package is in the build cache.
+func withTags(t *testing.T, tags string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "autoglm")
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-tags", "bank", "-ldflags", "-s -w", "-o", path, ".").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-tags", tags, "-ldflags", "-s -w", "-o", path, ".").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return path
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
-	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/clock"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/model"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/hub"
@@ -26,7 +25,7 @@ var serveKeys = map[string]string{
 }
 
 // notSettings are environment variables of other commands and of tests.
-var notSettings = []string{cli.ServerEnv, cli.KeyEnv, cli.KeyFileEnv, cli.TrustEnv, clock.Env, hub.CacheEnv}
+var notSettings = []string{cli.ServerEnv, cli.KeyEnv, cli.KeyFileEnv, cli.TrustEnv, hub.CacheEnv}
 
 func newServe(app *cli.App) *cobra.Command {
 	var from settingsFrom
@@ -51,15 +50,6 @@ func newServe(app *cli.App) *cobra.Command {
 			log := node.NewLogger(app.Err, cfg.Log)
 			for _, name := range unknown {
 				log.Warn("environment variable does not match any setting", "name", name)
-			}
-			if path := os.Getenv(clock.Env); path != "" {
-				log.Warn("wall clock is read from a file; use this only in tests", "variable", clock.Env, "file", path)
-				now, stop, err := clock.Follow(path)
-				if err != nil {
-					return err
-				}
-				defer stop()
-				extra = append(extra, node.WithClock(now))
 			}
 			if err := findWorker(cmd.Context(), &cfg, app.Err); err != nil {
 				return err

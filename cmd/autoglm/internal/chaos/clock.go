@@ -2,8 +2,12 @@ package chaos
 
 import (
 	"context"
+	"debug/buildinfo"
 	"errors"
+	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/clock"
@@ -14,6 +18,26 @@ const (
 	offBy            = 7 * time.Minute
 	jumpMin, jumpMax = time.Second, 6 * time.Second // until it jumps again
 )
+
+// ClockFault is the name of the fault that needs a binary that was built with -tags chaos.
+const ClockFault = "clock-jump"
+
+// checkClockSupport refuses a binary that would ignore ClockFault, if order contains that fault.
+func checkClockSupport(binary string, order []Fault) error {
+	if !slices.ContainsFunc(order, func(f Fault) bool { return f.Name == ClockFault }) {
+		return nil
+	}
+	info, err := buildinfo.ReadFile(binary)
+	if err != nil {
+		return err
+	}
+	for _, s := range info.Settings {
+		if s.Key == "-tags" && slices.Contains(strings.Split(s.Value, ","), "chaos") {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s ignores the fault %s: build it with -tags chaos", binary, ClockFault)
+}
 
 // clockOf is the file that says how far off a node's wall clock is.
 func clockOf(dir, node string) string { return filepath.Join(dir, node+".clock") }

@@ -124,6 +124,9 @@ func form(ctx context.Context, o Options) (*runner, []Fault, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := checkClockSupport(o.Binary, order); err != nil {
+		return nil, nil, err
+	}
 	c, err := open(&o)
 	if err != nil {
 		return nil, nil, err

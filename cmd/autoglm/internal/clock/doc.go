@@ -2,7 +2,7 @@
 //
 //	test ── Set ──► file: "-7m0s" ◄── looked at all the time ── Follow ◄── autoglm serve, when Env names the file
 //
-// It is in every binary, and idle without the variable, so that what the chaos tests break is what ships. A jump
-// is one of the wall clock alone: what Go measures by the monotonic clock (time.Since, timers) goes on as on a machine whose
-// clock is set.
+// Only a binary that is built with -tags chaos contains this package, because it changes time.Time
+// through package unsafe. Only the wall clock jumps. The monotonic clock (time.Since, timers)
+// continues, as it does on a machine whose clock is set.
 package clock
