@@ -32,9 +32,10 @@ func TestReplication(t *testing.T) {
 			require.Len(t, g.Replicas, 3)
 			require.NotZero(t, g.Self)
 			if m != l {
-				start := time.Now()
-				require.Equal(t, fault.Unavailable, kind(appendRaw(m, shard, l.epoch[shard], patience)))
-				require.Less(t, time.Since(start), time.Second, "refused at once")
+				var refusal error // It is set before Append returns: a follower waits for nothing.
+				write := []Write{{Key: Key{"k", "raw"}, Data: []byte("x")}}
+				m.s.Journal(shard).Append(l.epoch[shard], write, patience, func(_ []Outcome, err error) { refusal = err })
+				require.Equal(t, fault.Unavailable, kind(refusal))
 				require.Equal(t, fault.Unavailable, kind(m.s.Change(within(t), shard, Change{Version: g.Version, Remove: 1})))
 				require.Equal(t, fault.Unavailable, kind(m.s.Transfer(within(t), shard, g.Self)))
 			}

@@ -1,10 +1,10 @@
 package mesh
 
 import (
-	"context"
 	"crypto/tls"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -225,16 +225,25 @@ func TestAttacksAreRefusedAndTheNodeLives(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, c.SetReadDeadline(time.Now().Add(patience)))
 			_, err = io.ReadAll(c) // an alert, then the end
-			require.NotErrorIs(t, err, context.DeadlineExceeded)
+			require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 			lives(t)
 		})
 		t.Run("silence", func(t *testing.T) { // more connections than may be half way in, and none says a word
+			var silent []*net.TCPConn
 			for range handshakesMax + 8 {
 				c, err := net.Dial("tcp", a.addr)
 				require.NoError(t, err)
 				defer c.Close()
+				silent = append(silent, c.(*net.TCPConn))
 			}
 			lives(t) // over the connection that stands
+			// The next steps need a handshake, so wait until the node has ended all of these.
+			for _, c := range silent {
+				_ = c.CloseWrite() // The node may have closed the connection already.
+				require.NoError(t, c.SetReadDeadline(time.Now().Add(patience)))
+				_, err := io.ReadAll(c)
+				require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
+			}
 		})
 	})
 

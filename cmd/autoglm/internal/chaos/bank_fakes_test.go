@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -26,6 +27,8 @@ type fakeBank struct {
 
 	mu       sync.Mutex
 	calls    int
+	chances  int // to show the sickness
+	faults   int // that it has made
 	accounts map[string]*fakeAccount
 	ended    map[string]bank.Status
 }
@@ -75,7 +78,17 @@ func (f *fakeBank) Ask(_ context.Context, req *connect.Request[actorv1.AskReques
 	return connect.NewResponse(res), err
 }
 
-func (f *fakeBank) ill(how string) bool { return f.sick == how && f.calls%10 == 0 }
+// ill reports whether the bank makes this fault now. It does at every tenth chance.
+func (f *fakeBank) ill(how string) bool {
+	if f.sick != how {
+		return false
+	}
+	if f.chances++; f.chances%10 != 1 {
+		return false
+	}
+	f.faults++
+	return true
+}
 
 func (f *fakeBank) answer(m *actorv1.AskRequest) (*actorv1.AskResponse, error) {
 	if m.Kind == bank.TransferKind {
@@ -109,7 +122,7 @@ func (f *fakeBank) answer(m *actorv1.AskRequest) (*actorv1.AskResponse, error) {
 	before := *a
 	a.move(what.Cents)
 	res := answerOf(a.now, a.version)
-	if f.ill("loses") && m.Type == "Deposit" {
+	if m.Type == "Deposit" && f.ill("loses") {
 		a.version, a.now, a.old = before.version, before.now, before.old
 	}
 	a.answers[m.RequestId] = res
@@ -149,6 +162,16 @@ func (f *fakeBank) State(_ context.Context, req *connect.Request[actorv1.StateRe
 		Content: &actorv1.StateResponse_Body{Body: answerOf(a.now, 0).GetBody()}}), nil
 }
 
+// hasStaleRead reports whether a read returned an older version than a call that had ended before.
+// Without such a pair, a stale answer looks like that of a concurrent read.
+func hasStaleRead(ops []*bankOp) bool {
+	return slices.ContainsFunc(ops, func(read *bankOp) bool {
+		return read.Verb == getBalance && read.Outcome == Done && slices.ContainsFunc(ops, func(o *bankOp) bool {
+			return o.ID == read.ID && o.Outcome == Done && o.Return < read.Call && o.Version > read.Version
+		})
+	})
+}
+
 // judgedBank lets clients use a bank and returns what the judge says, and what the clients say themselves.
 func judgedBank(t *testing.T, sick string) (bad []Violation, complaints []string) {
 	t.Helper()
@@ -168,7 +191,18 @@ func judgedBank(t *testing.T, sick string) (bad []Violation, complaints []string
 	enough := func() bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		return len(b.ops) >= 500
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		// Which calls meet depends on the scheduler. The load runs until the fault has happened.
+		switch {
+		case len(b.ops) < 500:
+			return false
+		case sick == "stale":
+			return hasStaleRead(b.ops)
+		case sick == "doubles":
+			return len(b.wrong) > 0
+		}
+		return sick == "" || f.faults > 0
 	}
 	require.Eventually(t, enough, time.Minute, 5*time.Millisecond)
 	b.Stop()
