@@ -11,13 +11,13 @@ import (
 
 const modulePrefix = "github.com/open-autoglm/autoglm/"
 
-// layers lists the parts of the project from the bottom to the top. A package belongs to the longest
-// entry that is a prefix of its path. It can import its own entry and the entries of lower rows.
+// layers lists the parts of the project from the bottom to the top. A package belongs to the
+// longest entry that is a prefix of its path. It can import its own entry and those of lower rows.
 var layers = [][]string{
 	{"persistence"},
 	{"cluster"},
 	{"actors/format", "actors/outbound", "actors/tenant"},
-	{"actors/broker", "actors/supervise"},
+	{"actors/broker", "actors/supervise", "actors/input", "actors/backoff"},
 	{"actors/entity", "actors/task", "actors/metrics"},
 	{"actors/outbound/fetch", "actors/gate", "actors/file", "actors/admin/apikey", "actors/admin/audit"},
 	{"actors/sink", "actors/schedule", "actors/quota", "actors/batch/columns"},

@@ -13,13 +13,16 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
+// Bytes is a number of bytes. In JSON it can also be a text such as "50GB".
+type Bytes = parse.Bytes
+
 // Limits are what a tenant, or its tasks of some priorities, may have; 0 is no limit.
 type Limits struct {
-	Running           int         `json:"running,omitempty" yaml:"running,omitempty" doc:"Maximum number of tasks that run at the same time in the whole cluster. Further tasks wait." minimum:"0"`
-	TokensPerMinute   int         `json:"tokens_per_minute,omitempty" yaml:"tokens_per_minute,omitempty" doc:"Maximum number of tokens of prompts and answers per minute. Further tasks wait." minimum:"0"`
-	RequestsPerMinute int         `json:"requests_per_minute,omitempty" yaml:"requests_per_minute,omitempty" doc:"Maximum number of submitted tasks per minute. Further ones are refused with status 429. Lines of a batch do not count." minimum:"0"`
-	Queued            int         `json:"queued,omitempty" yaml:"queued,omitempty" doc:"Maximum number of tasks that have not ended. Further ones are refused with status 429. Lines of a batch count, but are not refused." minimum:"0"`
-	Bytes             parse.Bytes `json:"bytes,omitempty" yaml:"bytes,omitempty" doc:"Maximum number of stored bytes, as a number or as text like 50GB: prompts and results of tasks, and files. Further tasks and files are refused with status 429. Results of accepted tasks and lines of a batch count, but are not refused." minimum:"0"`
+	Running           int   `json:"running,omitempty" yaml:"running,omitempty" doc:"Maximum number of tasks that run at the same time in the whole cluster. Further tasks wait." minimum:"0"`
+	TokensPerMinute   int   `json:"tokens_per_minute,omitempty" yaml:"tokens_per_minute,omitempty" doc:"Maximum number of tokens of prompts and answers per minute. Further tasks wait." minimum:"0"`
+	RequestsPerMinute int   `json:"requests_per_minute,omitempty" yaml:"requests_per_minute,omitempty" doc:"Maximum number of submitted tasks per minute. Further ones are refused with status 429. Lines of a batch do not count." minimum:"0"`
+	Queued            int   `json:"queued,omitempty" yaml:"queued,omitempty" doc:"Maximum number of tasks that have not ended. Further ones are refused with status 429. Lines of a batch count, but are not refused." minimum:"0"`
+	Bytes             Bytes `json:"bytes,omitempty" yaml:"bytes,omitempty" doc:"Maximum number of stored bytes, as a number or as text like 50GB: prompts and results of tasks, and files. Further tasks and files are refused with status 429. Results of accepted tasks and lines of a batch count, but are not refused." minimum:"0"`
 }
 
 // Class limits the tasks of some priorities, beside what limits all of the tenant's.

@@ -14,6 +14,9 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
+// ExponentialBackoff is a delay that doubles from Min to Max.
+type ExponentialBackoff = backoff.Exponential
+
 // Options of a Strategy; the zero value is a sane one.
 type Options struct {
 	Backoff backoff.Exponential // between restarts; 50 ms to 30 s with full jitter when zero

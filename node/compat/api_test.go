@@ -25,6 +25,10 @@ var documented = map[string][]string{
 	"actors/gate":                     nil,
 	"actors/supervise":                nil,
 	"actors/task":                     {"Spec", "State", "Pending", "Running", "Completed", "Failed", "Cancelled"},
+	"actors/feed":                     {"SourceDefinition"},
+	"actors/quota":                    {"Terms"},
+	"actors/schedule":                 {"Plan"},
+	"actors/sink":                     {"Definition"},
 	"actors/tenant":                   nil,
 	"cluster":                         nil,
 	"cluster/clustertest":             nil,
@@ -45,33 +49,47 @@ var accepted = map[string]string{
 	"node/api/wire.QuotaUse can no longer be compared with ==":                                                                 "it is an answer to print or read",
 	"node/api/actorv1/actorv1connect.ActorServiceClient has new methods [History List], which implementations elsewhere lack":  "generated; a program calls it",
 	"node/api/actorv1/actorv1connect.ActorServiceHandler has new methods [History List], which implementations elsewhere lack": "generated; implementations embed UnimplementedActorServiceHandler",
+
+	"actors/quota.Limits.Bytes was int and is actors/quota.Bytes": "f3a007b was released with this type; constants fit both",
+	"actors/explain.Why has left its import path":                 "programs only read it; its name is wire.ExplanationWhy",
+	"actors/explain.Step has left its import path":                "programs only read it; its name is wire.ExplanationEvent",
+	"actors/result.Response has left its import path":             "its documented name has always been wire.Response",
+	"actors/result.Usage has left its import path":                "its documented name has always been wire.Usage",
 }
 
-const released = "testdata/0d7d581-api.gz"
+// releases are the commits whose API is in testdata.
+var releases = []string{"0d7d581", "f3a007b"}
 
-var export = flag.String("export", "", "write the API of the module in this folder to the file of the released version")
+var export = flag.String("export", "", "write the API of the module in this folder to testdata; the folder's name is the commit")
 
-// TestAPI: a program that was written against the released version compiles with this one. A type may move to another package
-// if an alias stays. To release a version: go test ./node/compat -run TestAPI -export FOLDER.
+// TestAPI checks that a program that was written against a released version compiles with this one.
+// A type may move to another package if an alias stays. To add a version, unpack it, add it to
+// releases and run: go test ./node/compat -run TestAPI -export FOLDER/COMMIT.
 func TestAPI(t *testing.T) {
 	if *export != "" {
 		require.NoError(t, writeAPI(*export))
 	}
-	old, err := readAPI()
-	require.NoError(t, err)
 	now, err := load(filepath.Join("..", ".."), "persistence/...", "cluster/...", "actors/...", "node/...")
 	require.NoError(t, err)
-	c := compare(old, now)
-	require.Greater(t, len(c.moved), 100, "few types were compared")
-	for _, d := range c.diffs {
-		if accepted[d] == "" {
-			t.Errorf("%s: programs that use it no longer compile. Keep it, or leave an alias or a function that forwards.", d)
+	var diffs []string
+	for _, commit := range releases {
+		old, err := readAPI(commit)
+		require.NoError(t, err)
+		c := compare(old, now)
+		require.Greater(t, len(c.moved), 100, "few types were compared")
+		for _, d := range c.diffs {
+			if accepted[d] == "" {
+				t.Errorf("%s: programs for %s no longer compile. Keep it, or leave an alias or a function that forwards.", d, commit)
+			}
 		}
+		diffs = append(diffs, c.diffs...)
 	}
 	for d := range accepted {
-		require.Contains(t, c.diffs, d, "the list of accepted differences has one that is gone")
+		require.Contains(t, diffs, d, "the list of accepted differences has one that is gone")
 	}
 }
+
+func apiFile(commit string) string { return filepath.Join("testdata", commit+"-api.gz") }
 
 // load reads the types of packages from Go's build cache.
 func load(root string, patterns ...string) (map[string]*types.Package, error) {
@@ -119,7 +137,7 @@ func writeAPI(root string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.Create(released)
+	f, err := os.Create(apiFile(filepath.Base(root)))
 	if err != nil {
 		return err
 	}
@@ -165,8 +183,8 @@ func apiOf(pkgs map[string]*types.Package) *types.Package {
 
 const exported = "API:" // begins the names in that package: names in upper case are written
 
-func readAPI() (*types.Package, error) {
-	f, err := os.Open(released)
+func readAPI(commit string) (*types.Package, error) {
+	f, err := os.Open(apiFile(commit))
 	if err != nil {
 		return nil, err
 	}

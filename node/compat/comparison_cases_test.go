@@ -39,6 +39,22 @@ func TestComparison(t *testing.T) {
 	}
 }
 
+// TestComparisonFollowsFields checks the types of undocumented packages that documented ones
+// expose.
+func TestComparisonFollowsFields(t *testing.T) {
+	const imports, was = `import "` + module + `elsewhere"; `, "type U struct{ A int }"
+	for _, c := range []struct{ old, now, elsewhere, diff string }{
+		{"type T = elsewhere.U", "type T = elsewhere.U", "type U struct{}", "elsewhere.U.A is gone"},
+		{"type T struct{ F []*elsewhere.U }", "type T struct{ F []*elsewhere.U }", "type U struct{}", "elsewhere.U.A is gone"},
+		{"type T struct{ F elsewhere.U }", "type T struct{ F elsewhere.V }", "type V struct{ A int }",
+			"elsewhere.U has left its import path"},
+		{"type T struct{ F elsewhere.U }", "type T struct{ F elsewhere.V }", "type V struct{ A int }; type U = V", ""},
+	} {
+		diffs := compare(apiOf(checked(t, imports+c.old, was)), checked(t, imports+c.now, c.elsewhere)).diffs
+		require.Equal(t, c.diff, strings.Join(diffs, "\n"), "%+v", c)
+	}
+}
+
 // checked are package cluster with this source, and another one that it may import.
 func checked(t *testing.T, source, elsewhere string) map[string]*types.Package {
 	pkgs := imports{}

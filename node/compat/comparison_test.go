@@ -11,7 +11,7 @@ import (
 )
 
 func compare(old *types.Package, now map[string]*types.Package) *comparison {
-	c := &comparison{now: now, moved: map[*types.TypeName]types.Type{}}
+	c := &comparison{now: now, moved: map[*types.TypeName]types.Type{}, compared: map[*types.TypeName]bool{}}
 	for _, name := range old.Scope().Names() {
 		c.object(strings.TrimPrefix(name, exported), old.Scope().Lookup(name))
 	}
@@ -24,6 +24,8 @@ type comparison struct {
 	now   map[string]*types.Package
 	moved map[*types.TypeName]types.Type // each old type and what stands for it now
 	diffs []string
+
+	compared map[*types.TypeName]bool // old types whose declarations were compared
 }
 
 func (c *comparison) differ(format string, args ...any) {
@@ -48,6 +50,9 @@ func (c *comparison) object(name string, a types.Object) {
 	}
 	if !c.same(a.Type(), b.Type()) {
 		c.differ("%s was %s and is %s", name, a.Type(), b.Type())
+	}
+	if _, ok := a.(*types.TypeName); ok {
+		c.exposed(a.Type(), false)
 	}
 	if a, ok := a.(*types.Const); ok && !constant.Compare(a.Val(), token.EQL, b.(*types.Const).Val()) {
 		c.differ("%s was %s and is %s", name, a.Val(), b.(*types.Const).Val())
@@ -162,9 +167,31 @@ func (c *comparison) named(a *types.Named, b types.Type) bool {
 	}
 	c.moved[obj] = b
 	if names, public := documented[strings.TrimPrefix(obj.Pkg().Path(), module)]; public && (names == nil || slices.Contains(names, obj.Name())) {
-		c.declaration(obj.Pkg().Path()+"."+obj.Name(), a.Origin(), b)
+		c.exposed(a, false)
 	}
 	return true
+}
+
+// exposed compares the declarations of the project's types in t, once each. It is called after
+// same, for the types that a documented package names and for the types of their fields. A program
+// that fills in a field needs the name of its type, so that name must keep its import path.
+func (c *comparison) exposed(t types.Type, inField bool) {
+	switch t := types.Unalias(t).(type) {
+	case *types.Named:
+		obj := t.Origin().Obj()
+		now, known := c.moved[obj]
+		if !known || c.compared[obj] {
+			return
+		}
+		c.compared[obj] = true
+		name := obj.Pkg().Path() + "." + obj.Name()
+		if pkg := c.now[obj.Pkg().Path()]; inField && obj.Exported() && (pkg == nil || pkg.Scope().Lookup(obj.Name()) == nil) {
+			c.differ("%s has left its import path", name)
+		}
+		c.declaration(name, t.Origin(), now)
+	case interface{ Elem() types.Type }:
+		c.exposed(t.Elem(), inField)
+	}
 }
 
 func (c *comparison) declaration(name string, a *types.Named, b types.Type) {
@@ -185,6 +212,7 @@ func (c *comparison) declaration(name string, a *types.Named, b types.Type) {
 		if !c.same(u, b.Underlying()) {
 			c.differ("%s was %s and is %s", name, u, b.Underlying())
 		}
+		c.exposed(u, true)
 	}
 	values := types.NewMethodSet(b)
 	for m := range types.NewMethodSet(types.NewPointer(a)).Methods() {
@@ -221,6 +249,8 @@ func (c *comparison) fields(name string, a *types.Struct, b types.Type) {
 			c.differ("%s.%s is gone", name, f.Name())
 		case !c.same(f.Type(), g.Type()):
 			c.differ("%s.%s was %s and is %s", name, f.Name(), f.Type(), g.Type())
+		default:
+			c.exposed(f.Type(), true)
 		}
 	}
 }
