@@ -1,7 +1,7 @@
 # Open-AutoGLM. The two commands: make run, make test. Everything they need beyond Go,
 # gcc, g++ and make (and for the tests node, npm, chromium, postgresql, etcd, redis and rabbitmq) they get themselves.
 .DEFAULT_GOAL := help
-.PHONY: help build run test check npm python-sdks quality bench peers replay recover chaos brokers brokers-bench compat neighbours soak mutation settings fuzz clean
+.PHONY: help build run test test-quick check npm python-sdks quality bench peers replay recover chaos brokers brokers-bench compat neighbours soak mutation settings fuzz clean
 
 GO_SOURCES := $(shell find cmd actors cluster persistence node -name '*.go' -not -path 'cmd/glm-worker/*') go.mod go.sum
 JOBS ?= 2
@@ -25,6 +25,17 @@ run: build ## start three nodes, kill one while tasks run, show that each task w
 	@bin/autoglm demo --nodes 3 --out results.jsonl
 
 test: check ## the whole test suite
+
+BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD)
+test-quick: ## short tests of the packages that changed since BASE (the upstream branch) and of their importers; no servers or browsers
+	@set -e; files=$$(git diff --name-only --no-renames '$(BASE)' -- && git ls-files --others --exclude-standard); \
+		all=$$(echo "$$files" | go -C tools run ./changed $(CURDIR)); \
+		plain=$$(echo "$$all" | grep -v -e /openaitest -e ^./cmd/glm-worker || true); \
+		worker=$$(echo "$$all" | grep ^./cmd/glm-worker || true); \
+		test -n "$$plain$$worker" || echo "test-quick: no package has changed since $(BASE); set BASE=COMMIT, or run make test"; \
+		export TEST_QUICK=1; \
+		test -z "$$plain" || go test -short -p $(JOBS) $$plain; \
+		test -z "$$worker" || $(GLM_ENV) go test -short -p $(JOBS) $$worker
 
 check: build bin/outside-engine bin/collector npm python-sdks lint dist-test ## format, linters, vet, layers, all tests: short ones with the race detector, long ones without
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted: run gofmt -w on"; gofmt -l $$(git ls-files '*.go'); exit 1; }

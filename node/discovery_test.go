@@ -16,6 +16,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/cluster/ports"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -102,23 +103,20 @@ func testFound(t *testing.T, address string) {
 	var targets []wire.PrometheusTargets
 	require.NoError(t, json.NewDecoder(resp.Body).Decode(&targets))
 	require.Contains(t, targets, wire.PrometheusTargets{Targets: []string{d.HTTPAddr()}, Labels: map[string]string{"node": "d", "version": "dev"}})
-	testPrometheus(t, d.HTTPAddr(), "a", "b", "d")
+	t.Run("prometheus", func(t *testing.T) { testPrometheus(t, d.HTTPAddr(), "a", "b", "d") })
 }
 
 // testPrometheus has a real Prometheus find and read the nodes, of which it is told one.
 func testPrometheus(t *testing.T, api string, nodes ...string) {
-	if _, err := exec.LookPath("prometheus"); err != nil {
-		require.Empty(t, os.Getenv("CI"), "prometheus is not installed: apt-get install prometheus")
-		t.Log("without prometheus, its discovery is not tested")
-		return
-	}
+	program := testenv.Installed(t, "prometheus", "prometheus")
 	dir := t.TempDir()
 	port, err := ports.Reserve("127.0.0.1:0")
 	require.NoError(t, err)
 	defer port.Close()
 	config := filepath.Join(dir, "prometheus.yml")
 	require.NoError(t, os.WriteFile(config, []byte("scrape_configs:\n- job_name: autoglm\n  scrape_interval: 1s\n  http_sd_configs: [{url: 'http://"+api+"/v1/discovery/prometheus'}]\n"), 0o600))
-	cmd := exec.Command("prometheus", "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", port.Addr())
+	cmd := exec.Command(program, "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"),
+		"--web.listen-address", port.Addr())
 	require.NoError(t, cmd.Start())
 	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
 	require.EventuallyWithT(t, func(c *assert.CollectT) {

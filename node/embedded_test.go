@@ -15,15 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/engine"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 )
 
 // embeddedConfig serves the shipped model by real workers, which make built.
 func embeddedConfig(t testing.TB, workers int) Config {
 	c := testConfig(t)
-	worker, err := filepath.Abs("../bin/glm-worker")
-	require.NoError(t, err)
-	_, err = os.Stat(worker)
-	require.NoError(t, err, "run: make build")
+	worker := testenv.Built(t, "glm-worker")
 	c.Engines = []EngineConfig{{URL: EngineEmbedded}}
 	c.Model.Path = filepath.Join("..", "cmd", "glm-worker", "model", "tinyglm.gguf")
 	c.Model.Worker, c.Model.Workers = worker, workers

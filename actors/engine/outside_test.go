@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -97,7 +98,7 @@ func (o outside) conform(t *testing.T, model, text string) {
 func TestOutsideEngineConforms(t *testing.T) {
 	binary := os.Getenv("AUTOGLM_OUTSIDE_ENGINE")
 	if binary == "" {
-		binary = "../../bin/outside-engine"
+		binary = testenv.Built(t, "outside-engine")
 	}
 	if _, err := os.Stat(binary); err != nil {
 		t.Fatalf("the outside engine is missing (%v): run `make bin/outside-engine`, or set AUTOGLM_OUTSIDE_ENGINE to its path", err)

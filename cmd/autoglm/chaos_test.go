@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/cluster/ports"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 )
 
 // chaosRounds is how often the node is killed; make chaos runs 30 and more.
@@ -37,11 +38,7 @@ func chaosRounds(t *testing.T) int {
 // built finds a program that make built, two folders up.
 func built(t *testing.T, name string) string {
 	t.Helper()
-	p, err := filepath.Abs(filepath.Join("..", "..", "bin", name))
-	require.NoError(t, err)
-	_, err = os.Stat(p)
-	require.NoError(t, err, "run: make build")
-	return p
+	return testenv.Built(t, name)
 }
 
 // ownPort returns an address of loopback that no other program is given until the test ends, also while a node there is down.

@@ -24,6 +24,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/dev"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
@@ -49,13 +50,10 @@ func TestSoak(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute")
 	}
-	program, err := exec.LookPath("prometheus")
-	if err != nil && os.Getenv("CI") == "" {
-		t.Skip("there is no prometheus in PATH. Install Debian's package prometheus")
-	}
-	require.NoError(t, err, "install prometheus, as .ci/run does")
+	program := testenv.Installed(t, "prometheus", "prometheus")
 	long, given := soakShort, os.Getenv("SOAK")
 	if given != "" {
+		var err error
 		long, err = time.ParseDuration(given)
 		require.NoError(t, err, "SOAK is a duration, like 4h")
 	}

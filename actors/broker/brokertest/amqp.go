@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 )
 
 // RabbitMQ is a server with its own Erlang port mapper. It has a second port with TLS, where clients need a certificate.
@@ -46,11 +47,11 @@ distribution.listener.interface = 127.0.0.1
 // NewRabbitMQ starts a server.
 func NewRabbitMQ(t testing.TB) *RabbitMQ {
 	s := &RabbitMQ{t: t, dir: t.TempDir(), port: reserve(t), portTLS: reserve(t), Certificates: NewCertificates(t), read: map[string][]broker.Message{}}
-	s.path = program(t, "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server") // the script in PATH changes the user
+	s.path = testenv.Installed(t, "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server") // the script in PATH changes the user
 	config, mapperPort := filepath.Join(s.dir, "rabbitmq.conf"), strconv.Itoa(reserve(t))
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, rabbitConfig, s.port, s.portTLS, s.CA, s.Cert, s.Key, Password, MessageMax), 0o600))
 	var mapper process
-	mapper.start(t, s.dir, program(t, "epmd", "rabbitmq-server"), "-address", "127.0.0.1", "-port", mapperPort)
+	mapper.start(t, s.dir, testenv.Installed(t, "epmd", "rabbitmq-server"), "-address", "127.0.0.1", "-port", mapperPort)
 	t.Cleanup(mapper.kill)
 	s.env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "LANG=C.UTF-8", "ERL_EPMD_PORT=" + mapperPort, "ERL_EPMD_ADDRESS=127.0.0.1",

@@ -2,7 +2,6 @@ package brokertest
 
 import (
 	"bytes"
-	"os"
 	"os/exec"
 	"testing"
 
@@ -13,20 +12,6 @@ import (
 
 // Password is that of the user of each server, where it has one.
 const Password = "hunter2"
-
-// program finds a program of a package. Where it is not installed the test is left out, but not in CI.
-func program(t testing.TB, name, pkg string) string {
-	path, err := exec.LookPath(name)
-	if err == nil {
-		return path
-	}
-	missing := name + " is not installed: apt-get install " + pkg
-	if os.Getenv("CI") != "" {
-		t.Fatal(missing)
-	}
-	t.Skip(missing)
-	return ""
-}
 
 // reserve keeps a port for a server that is stopped and started, until the test ends.
 func reserve(t testing.TB) int {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 )
 
 // startWithin is how long a server may take until it answers.
@@ -38,7 +39,7 @@ func NewRedisTLS(t testing.TB, client *tls.Config, cert, key, ca string) *Redis 
 }
 
 func newRedis(t testing.TB, client *tls.Config, args []string) *Redis {
-	s := &Redis{t: t, path: program(t, "redis-server", "redis-server"), dir: t.TempDir(), port: reserve(t), tls: args}
+	s := &Redis{t: t, path: testenv.Installed(t, "redis-server", "redis-server"), dir: t.TempDir(), port: reserve(t), tls: args}
 	s.DB = redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", s.port), Password: Password, Protocol: 2, ReadTimeout: startWithin, DisableIdentity: true, TLSConfig: client})
 	t.Cleanup(func() {
 		_ = s.DB.Close()

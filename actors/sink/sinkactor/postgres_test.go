@@ -22,6 +22,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/task/result/flat"
 	"github.com/open-autoglm/autoglm/cluster/ports"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 )
 
 // pgServer is a PostgreSQL server of the test's own, in a folder of its own, with a password.
@@ -36,16 +37,8 @@ type pgServer struct {
 
 // startPostgres starts one. Where PostgreSQL is not installed the test is left out, but not in CI.
 func startPostgres(t *testing.T) *pgServer {
-	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
-	require.NoError(t, err)
-	if len(found) == 0 {
-		const missing = "PostgreSQL is not installed: apt-get install postgresql"
-		if os.Getenv("CI") != "" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
-	}
-	s := &pgServer{t: t, bin: filepath.Dir(found[len(found)-1])}
+	s := &pgServer{t: t, bin: filepath.Dir(testenv.Installed(t, "/usr/lib/postgresql/*/bin/initdb", "postgresql"))}
+	var err error
 	s.dir, err = os.MkdirTemp("", "pg") // the path of a socket has at most 107 bytes
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(s.dir)) })

@@ -2,9 +2,9 @@ package hubtest
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 	"github.com/open-autoglm/autoglm/node/hub"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -16,8 +16,8 @@ const (
 )
 
 // Model returns a real model, and pulls it first if necessary. It skips the test if the hub is not
-// accessible, unless the environment variable CI is set. A child process finds the model under its name
-// if it has the variable hub.CacheEnv with the value of Cache.
+// accessible, unless the environment variable CI is set. A child process finds the model under its
+// name if it has the variable hub.CacheEnv with the value of Cache.
 func Model(t testing.TB, reference string) hub.Model {
 	t.Helper()
 	m, err := hub.Resolve(t.Context(), reference, hub.Options{Worker: Worker(t)})
@@ -47,23 +47,8 @@ func Cache(t testing.TB) string {
 	return dir
 }
 
-// Worker returns the path of bin/glm-worker in the checkout. Without that file it skips the test,
-// unless the environment variable CI is set.
+// Worker returns the path of bin/glm-worker in the checkout.
 func Worker(t testing.TB) string {
 	t.Helper()
-	dir, err := os.Getwd()
-	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		path := filepath.Join(dir, "bin", "glm-worker")
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
-			continue
-		}
-		if _, err := os.Stat(path); err == nil {
-			return path
-		}
-	}
-	if os.Getenv("CI") == "" {
-		t.Skip("skipped without bin/glm-worker: run make build")
-	}
-	t.Fatal("bin/glm-worker is missing: run make build")
-	return ""
+	return testenv.Built(t, "glm-worker")
 }

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/open-autoglm/autoglm/cluster/ports"
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 )
 
 const (
@@ -45,13 +46,7 @@ func StartSecureEtcd(t testing.TB, cert, key, ca string) *Etcd {
 }
 
 func start(t testing.TB, secure []string) *Etcd {
-	if _, err := exec.LookPath("etcd"); err != nil {
-		const missing = "etcd is not installed: apt-get install etcd-server"
-		if os.Getenv("CI") != "" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
-	}
+	testenv.Installed(t, "etcd", "etcd-server")
 	e := &Etcd{t: t, dir: t.TempDir(), Addr: reserve(t), peer: reserve(t), health: reserve(t), secure: secure}
 	e.Start()
 	t.Cleanup(e.Stop)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 )
 
 const (
@@ -93,11 +95,7 @@ func TestAlerts(t *testing.T) {
 
 // TestAlertsFire runs testdata/alerts.yaml with promtool: of each alert one case in which it fires, alone, and one in which nothing does.
 func TestAlertsFire(t *testing.T) {
-	promtool, err := exec.LookPath("promtool")
-	if err != nil && os.Getenv("CI") == "" {
-		t.Skip("the alerts are not tested: there is no promtool in PATH. Install Debian's package prometheus")
-	}
-	require.NoError(t, err, "install prometheus, as .ci/run does")
+	promtool := testenv.Installed(t, "promtool", "prometheus")
 	run := func(args ...string) {
 		t.Helper()
 		out, err := exec.CommandContext(t.Context(), promtool, args...).CombinedOutput()

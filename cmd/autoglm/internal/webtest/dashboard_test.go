@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/cluster/testenv"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/dev"
 )
 
@@ -32,12 +33,8 @@ func TestTheDashboard(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster and a browser")
 	}
-	browser, err := exec.LookPath("chromium")
-	if err != nil && os.Getenv("CI") == "" {
-		t.Skip("the dashboard is not tested: there is no chromium in PATH. Install it, with nodejs and npm, then run: make test")
-	}
-	require.NoError(t, err, "install chromium, as .ci/run does")
-	_, err = os.Stat(web + "/node_modules/playwright-core/package.json")
+	browser := testenv.Installed(t, "chromium", "chromium")
+	_, err := os.Stat(web + "/node_modules/playwright-core/package.json")
 	require.NoError(t, err, "run: make npm")
 	c := start(t)
 
