@@ -16,7 +16,8 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
 
-// limitedEngine echoes with some thinking. It cuts off the answer to "long", and has none for "blank".
+// limitedEngine echoes with some thinking. It cuts off the answer to "long", and has none for
+// "blank".
 type limitedEngine struct {
 	*engine.Echo
 	prompts sync.Map // the last message of each request

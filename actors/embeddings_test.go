@@ -66,7 +66,8 @@ func embedAll(t *testing.T, e *embedder, concurrency int, ids []string, inputs [
 	h, err := engine.NewHTTP(engine.HTTPOptions{URL: server.URL})
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
-	sys := start(t, persisttest.NewStore(4), actors.Engine{Engine: h, Endpoints: task.Endpoints(), Concurrency: concurrency, Prefetch: concurrency})
+	sys := start(t, persisttest.NewStore(4),
+		actors.Engine{Engine: h, Endpoints: task.Endpoints(), Concurrency: concurrency, Prefetch: concurrency})
 	for i, id := range ids {
 		body, err := json.Marshal(map[string]any{"input": inputs[i]})
 		require.NoError(t, err)
@@ -116,7 +117,8 @@ func TestWaitingEmbeddingsShareRequests(t *testing.T) {
 		t.Logf("concurrency %d: %d requests", concurrency, len(e.requests))
 		require.Less(t, len(e.requests), len(ids)/5)
 		for _, texts := range e.requests {
-			require.False(t, slices.ContainsFunc(texts, func(s string) bool { return !strings.HasPrefix(s, texts[0][:5]) }), "two tenants: %v", texts)
+			require.False(t, slices.ContainsFunc(texts, func(s string) bool { return !strings.HasPrefix(s, texts[0][:5]) }),
+				"two tenants: %v", texts)
 		}
 	}
 }

@@ -45,7 +45,8 @@ func TestAnAttemptWithProgressOutlastsItsLease(t *testing.T) {
 		o.Policy.Renewable, o.Policy.Timeout, o.Policy.LeaseMargin = true, 4*time.Second, time.Second
 	}, actors.Engine{Engine: e, Concurrency: 2})
 	submit(t, sys, &task.Spec{ID: "open", Prompt: "hello"})
-	submit(t, sys, &task.Spec{ID: "fixed", Prompt: "hello", Timeout: task.Duration(100 * time.Millisecond), Retry: &task.Retry{Attempts: 1}})
+	submit(t, sys, &task.Spec{ID: "fixed", Prompt: "hello", Timeout: task.Duration(100 * time.Millisecond),
+		Retry: &task.Retry{Attempts: 1}})
 
 	r := await(t, sys, "fixed")
 	require.Equal(t, task.Failed, r.State, "an explicit timeout is a fixed limit")

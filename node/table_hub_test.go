@@ -26,7 +26,8 @@ func startHub(t *testing.T, model string) *httptest.Server {
 		case strings.Contains(path, "/revision/"):
 			fmt.Fprintf(w, `{"sha": %q}`, strings.Repeat("a", 40))
 		case strings.Contains(path, "/tree/"):
-			fmt.Fprintf(w, `[{"type": "file", "path": "m-Q8_0.gguf", "size": %d, "lfs": {"oid": "%x"}}]`, len(content), sha256.Sum256(content))
+			fmt.Fprintf(w, `[{"type": "file", "path": "m-Q8_0.gguf", "size": %d, "lfs": {"oid": "%x"}}]`, len(content),
+				sha256.Sum256(content))
 		case strings.HasPrefix(path, "/slow/"):
 			_, _ = w.Write(content[:len(content)/2])
 			<-r.Context().Done()

@@ -195,7 +195,8 @@ func (b *Batches) Used(ctx context.Context, file string) (string, error) {
 	return b.o.reader(ctx, file, "")
 }
 
-// reader returns an unfinished batch, other than except, whose input is the file; "" if there is none.
+// reader returns an unfinished batch, other than except, whose input is the file; "" if there is
+// none.
 func (o *Options) reader(ctx context.Context, file, except string) (string, error) {
 	from := inputKey(file, "")
 	to := append(bytes.Clone(from[:len(from)-1]), 1)

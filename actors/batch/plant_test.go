@@ -81,7 +81,8 @@ func newPlant(t *testing.T, window int) *plant {
 	echo := &held{engine.NewEcho(engine.EchoOptions{Directives: true}), p.gate}
 	var err error
 	p.sys, err = actors.New(actors.Options{
-		Node: "n1", Store: p.store, Engines: []actors.Engine{{Engine: echo, Concurrency: 64, Prefetch: 64}}, Policy: policy, Window: dispatch.DefaultWindow(),
+		Node: "n1", Store: p.store, Engines: []actors.Engine{{Engine: echo, Concurrency: 64, Prefetch: 64}}, Policy: policy,
+		Window:    dispatch.DefaultWindow(),
 		Reconcile: 250 * time.Millisecond, Runner: &engine.Runner{Meter: m, Now: p.now}, Meter: m, Now: p.now, Log: log, Kinds: janitor.Kinds(),
 	})
 	require.NoError(t, err)

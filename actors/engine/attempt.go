@@ -82,7 +82,8 @@ func (w *Worker) start(c actor.Context, r *run) {
 	}
 }
 
-// launch runs one work in a goroutine of its own: the engine first, which frees the slot, then the rest.
+// launch runs one work in a goroutine of its own: the engine first, which frees the slot, then the
+// rest.
 func (w *Worker) launch(c actor.Context, r *run, engine Engine, trial bool) {
 	r.Begin()
 	self, root, serves := c.Self(), c.ActorSystem().Root, w.models
@@ -149,7 +150,8 @@ func (w *Worker) ask(r *run, engine Engine, serves []string) (a task.Answer, ask
 	err = w.withinLimit(ctx, r, func(ctx context.Context) error { return w.Run.Ask(ctx, engine, q, r.Work, &a) })
 	called(span, &a, err)
 	answered = err == nil
-	// A stopped request says nothing about the engine, and the failure of one tool nothing about the others.
+	// A stopped request says nothing about the engine, and the failure of one tool nothing about
+	// the others.
 	return a, err == nil || !r.Over() && q.Tool == nil && !errors.Is(err, errLeaseExpired), err
 }
 

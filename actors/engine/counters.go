@@ -32,8 +32,8 @@ var counterSources = []struct {
 	{"/slots", regexp.MustCompile(`"(?:n_decoded|n_past|n_prompt_tokens_processed|id_task)":\s*\d+`)},
 }
 
-// Counters returns a hash of the engine's token counters, or 0 if it publishes none. A path that the
-// engine refuses is not requested again until the engine was unreachable.
+// Counters returns a hash of the engine's token counters, or 0 if it publishes none. A path that
+// the engine refuses is not requested again until the engine was unreachable.
 func (h *HTTP) Counters(ctx context.Context) uint64 {
 	body := getBuffer()
 	defer putBuffer(body)

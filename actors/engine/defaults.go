@@ -28,8 +28,8 @@ type SchemaPrompt uint8
 const (
 	// SchemaInSystem uses the system message, which the tasks of one job share as a prefix.
 	SchemaInSystem SchemaPrompt = iota
-	// SchemaAfterPrompt appends a short description to the last user message. Small models follow it
-	// better there, but the engine must read it again for each task.
+	// SchemaAfterPrompt appends a short description to the last user message. Small models follow
+	// it better there, but the engine must read it again for each task.
 	SchemaAfterPrompt
 	// SchemaOmitted is for models that were trained on fixed prompts, such as the shipped one.
 	SchemaOmitted
@@ -60,8 +60,8 @@ func (d Defaults) prepare(r *Request) *Request {
 }
 
 // furtherFields returns the fields of a request that chatRequest does not have. In ascending
-// priority, they come from the engine's effort, the engine's params, the task's effort and the task's
-// params. The value null means that the field is not sent.
+// priority, they come from the engine's effort, the engine's params, the task's effort and the
+// task's params. The value null means that the field is not sent.
 func furtherFields(r *Request, use spellings) map[string]json.RawMessage {
 	if use == 0 && len(r.defaults.Params)+len(r.Params) == 0 {
 		return nil

@@ -107,8 +107,8 @@ func effortFields(effort string, use spellings) map[string]json.RawMessage {
 	return fields
 }
 
-// effortWarning returns a warning if the engine did not follow the reasoning effort of a request that
-// was sent with the given spellings, or "".
+// effortWarning returns a warning if the engine did not follow the reasoning effort of a request
+// that was sent with the given spellings, or "".
 func effortWarning(r *Request, sent spellings, res *Response) string {
 	switch effort := r.ReasoningEffort; {
 	case r.effort() == task.EffortNone && (res.Reasoning != "" || res.thoughts > 0):

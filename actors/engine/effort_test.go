@@ -16,8 +16,8 @@ import (
 // requestFields are the fields of a request body.
 type requestFields = map[string]json.RawMessage
 
-// recordingEngine keeps the requests that it gets. It answers with status 400 where refuse returns a
-// message.
+// recordingEngine keeps the requests that it gets. It answers with status 400 where refuse returns
+// a message.
 type recordingEngine struct {
 	refuse func(requestFields) string // nil: it refuses nothing
 	answer string                     // the body of a response; "": okBody
@@ -81,9 +81,10 @@ func TestTaskParametersOverrideEngineDefaults(t *testing.T) {
 		"defaults": {defaults: Defaults{MaxTokens: 7, ReasoningEffort: "none", Params: fieldsOf(t, `{"top_k":20}`)},
 			want: `{"max_tokens":7,"top_k":20,` + off + `}`},
 		"the task wins key by key": {
-			defaults: Defaults{MaxTokens: 7, ReasoningEffort: "high", Params: fieldsOf(t, `{"top_k":20,"min_p":0.1,"top_p":0.9,"user":"u"}`)},
-			request:  Request{MaxTokens: 9, ReasoningEffort: "none", TopP: &topP, Params: fieldsOf(t, `{"top_k":1,"user":null}`)},
-			want:     `{"max_tokens":9,"top_k":1,"min_p":0.1,"top_p":0.5,` + off + `}`},
+			defaults: Defaults{MaxTokens: 7, ReasoningEffort: "high",
+				Params: fieldsOf(t, `{"top_k":20,"min_p":0.1,"top_p":0.9,"user":"u"}`)},
+			request: Request{MaxTokens: 9, ReasoningEffort: "none", TopP: &topP, Params: fieldsOf(t, `{"top_k":1,"user":null}`)},
+			want:    `{"max_tokens":9,"top_k":1,"min_p":0.1,"top_p":0.5,` + off + `}`},
 		"the params of a step replace top_p of its task": {request: Request{TopP: &topP, Params: fieldsOf(t, `{"top_p":0.25}`)},
 			want: `{"top_p":0.25}`},
 		"other keys of a spelling are kept": {
@@ -134,8 +135,10 @@ func TestRefusedSpellingsOfTheEffort(t *testing.T) {
 		want             string // the last request; "": the task fails
 		warning          string
 	}{
-		"only reasoning_effort": {refuse: refusingUnknown(fieldTemplate, fieldThinking), effort: "none", want: `{"reasoning_effort":"none"}`},
-		"only thinking":         {refuse: refusingUnknown(fieldTemplate, fieldEffort), effort: "none", want: `{"thinking":{"type":"disabled"}}`},
+		"only reasoning_effort": {refuse: refusingUnknown(fieldTemplate, fieldThinking), effort: "none",
+			want: `{"reasoning_effort":"none"}`},
+		"only thinking": {refuse: refusingUnknown(fieldTemplate, fieldEffort), effort: "none",
+			want: `{"thinking":{"type":"disabled"}}`},
 		"none is not a level": {refuse: threeLevels, effort: "none",
 			want: `{"thinking":{"type":"disabled"},"chat_template_kwargs":{"enable_thinking":false}}`},
 		"a refused level gives a warning": {refuse: threeLevels, effort: "max", warning: "refused reasoning_effort max",

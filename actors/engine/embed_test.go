@@ -75,11 +75,13 @@ func TestWhenAGroupStarts(t *testing.T) {
 
 func TestResponsesThatCannotBeSplit(t *testing.T) {
 	one := &embeddingInput{raw: json.RawMessage(`"a"`), texts: []json.RawMessage{json.RawMessage(`"a"`)}}
-	for _, data := range []string{`[{"index":0}]`, `[{"index":0},{"index":0}]`, `[{"index":0},{"index":2}]`, `[{"index":-1},{}]`, `[null,{}]`, `[1,2]`} {
+	for _, data := range []string{`[{"index":0}]`, `[{"index":0},{"index":0}]`, `[{"index":0},{"index":2}]`,
+		`[{"index":-1},{}]`, `[null,{}]`, `[1,2]`} {
 		_, err := splitEmbeddings(&Response{Raw: json.RawMessage(`{"data":` + data + `}`)}, []*embeddingInput{one, one})
 		require.Equal(t, fault.Malformed, fault.KindOf(err), data)
 	}
-	parts, err := splitEmbeddings(&Response{PromptTokens: 5, Raw: json.RawMessage(`{"data":[{"embedding":[1]},{"embedding":[2]}],"usage":{}}`)},
+	parts, err := splitEmbeddings(&Response{PromptTokens: 5,
+		Raw: json.RawMessage(`{"data":[{"embedding":[1]},{"embedding":[2]}],"usage":{}}`)},
 		[]*embeddingInput{one, one})
 	require.NoError(t, err, "without indexes the order counts")
 	require.JSONEq(t, `{"data":[{"embedding":[2],"index":0}],"usage":{"prompt_tokens":2,"total_tokens":2}}`, string(parts[1].Raw))

@@ -33,9 +33,10 @@ type groupKey struct {
 	timeout, limit         time.Duration
 }
 
-// inputOf returns the input of a run, or nil if the run needs a request of its own. That is so after
-// a failed try, because the task may be the cause; with a short timeout, because a shared request
-// takes longer; and for a long text, because only its own token count shows that it was truncated.
+// inputOf returns the input of a run, or nil if the run needs a request of its own. That is so
+// after a failed try, because the task may be the cause; with a short timeout, because a shared
+// request takes longer; and for a long text, because only its own token count shows that it was
+// truncated.
 func inputOf(r *run) *embeddingInput {
 	spec := r.Record.Spec
 	if spec.Endpoint != task.EndpointEmbeddings || len(spec.Request) >= truncatedRaw || r.IsSecond() || r.Record.Tries > 1 ||
@@ -60,7 +61,8 @@ func inputOf(r *run) *embeddingInput {
 	return in
 }
 
-// embeddingGroup is a list of runs with the same groupKey. Its first run represents it in the stock.
+// embeddingGroup is a list of runs with the same groupKey. Its first run represents it in the
+// stock.
 type embeddingGroup struct {
 	runs []*run
 	idle bool // When the first run came, no other run waited, and none of its tenant was running.
@@ -74,8 +76,9 @@ func (g *embeddingGroup) fits(texts, bytes, textsMax int) bool {
 	return texts <= textsMax && bytes <= groupBytesMax
 }
 
-// gathersUntil returns the time until which the group waits for further tasks. A full group does not
-// wait. Neither does a single task at an idle engine, because nothing indicates that more will come.
+// gathersUntil returns the time until which the group waits for further tasks. A full group does
+// not wait. Neither does a single task at an idle engine, because nothing indicates that more will
+// come.
 func (g *embeddingGroup) gathersUntil(textsMax int) time.Time {
 	if !g.fits(1, 1, textsMax) || g.idle && len(g.runs) == 1 {
 		return time.Time{}

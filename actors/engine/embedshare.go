@@ -13,8 +13,8 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// sharedRequest is the request of an embeddingGroup. Each run of the group calls its own view of the
-// engine, and gets the response that its own request would have got:
+// sharedRequest is the request of an embeddingGroup. Each run of the group calls its own view of
+// the engine, and gets the response that its own request would have got:
 //
 //	run ─┐                            ┌─► its vectors from index 0, and its part of the usage
 //	run ─┼─► one request ─► engine ───┼─► …
@@ -154,7 +154,8 @@ func splitEmbeddings(res *Response, inputs []*embeddingInput) ([]*Response, erro
 	}
 	ordered := make([]map[string]json.RawMessage, len(items))
 	for i, item := range items {
-		if index, ok := item["index"]; ok && json.Unmarshal(index, &i) != nil || item == nil || i < 0 || i >= len(items) || ordered[i] != nil {
+		if index, ok := item["index"]; ok && json.Unmarshal(index, &i) != nil || item == nil || i < 0 || i >= len(items) ||
+			ordered[i] != nil {
 			return nil, mismatch
 		}
 		ordered[i] = item

@@ -10,8 +10,8 @@ import (
 	"github.com/open-autoglm/autoglm/actors/task"
 )
 
-// The response_format of a task reaches the model in two ways: as a description in the messages, and
-// as the most exact response_format that the engine accepts. Runner.Check validates the answer
+// The response_format of a task reaches the model in two ways: as a description in the messages,
+// and as the most exact response_format that the engine accepts. Runner.Check validates the answer
 // against the task's own format in each case.
 //
 //	json_schema ─ refused ─► json_object ─ refused ─► only the description
@@ -31,22 +31,27 @@ const (
 
 // These patterns match the lower-case error message of an engine.
 var (
-	// formatRefusal matches any refusal of response_format. Z.ai does not name the invalid parameter.
-	formatRefusal = regexp.MustCompile(`response[_ ]format|schema|json[_ ](object|mode)|structured output|grammar|guided|invalid api parameter`)
+	// formatRefusal matches any refusal of response_format. Z.ai does not name the invalid
+	// parameter.
+	formatRefusal = regexp.MustCompile(`response[_ ]format|schema|json[_ ](object|mode)|structured output|grammar|guided|` +
+		`invalid api parameter`)
 
 	// typeRefusal matches the refusal of a type of response_format, whatever the schema is.
 	typeRefusal = regexp.MustCompile(`response[_ ]format\W{1,4}type|` +
-		`(response_format|json_schema|json_object|json mode|structured outputs?)\W+((is|are) (unsupported|unavailable|not available)|(is |are )?not supported)|` +
+		`(response_format|json_schema|json_object|json mode|structured outputs?)\W+((is|are) (unsupported|unavailable|not available)|` +
+		`(is |are )?not supported)|` +
 		`(not support|unsupported|unknown|unrecognized)( \w+){0,3}\W+(response_format|json_schema|json_object|json mode|structured output)`)
 
 	// schemaRefusal matches a refusal that depends on the request, even if typeRefusal matches too.
 	schemaRefusal = regexp.MustCompile(`\bschema\b|json_schema\.|keyword|feature|propert|grammar|pattern|\$ref|strict|thinking`)
 
-	// jsonWordRefusal matches the error of an engine whose json_object needs "JSON" in the messages.
+	// jsonWordRefusal matches the error of an engine whose json_object needs "JSON" in the
+	// messages.
 	jsonWordRefusal = regexp.MustCompile(`the word \W?json`)
 
 	// systemRefusal matches the error of a chat template without system messages.
-	systemRefusal = regexp.MustCompile(`system (role|message|prompt|instruction)|role\W+system|'system'|roles must alternate|developer instruction`)
+	systemRefusal = regexp.MustCompile(`system (role|message|prompt|instruction)|role\W+system|'system'|roles must alternate|` +
+		`developer instruction`)
 )
 
 // outputFormat is the response_format of a task, prepared for requests. The zero value is text.
@@ -131,9 +136,9 @@ func (p params) describedMessages(r *Request) []Message {
 	return messages
 }
 
-// withInstruction returns a copy of the messages with a text at the end of the system message, where
-// the tasks of one job share it as a prefix. With noSystem it adds no system message, and puts the
-// text before the first message.
+// withInstruction returns a copy of the messages with a text at the end of the system message,
+// where the tasks of one job share it as a prefix. With noSystem it adds no system message, and
+// puts the text before the first message.
 func withInstruction(messages []Message, text string, noSystem bool) []Message {
 	hasSystem := len(messages) > 0 && messages[0].Role == "system"
 	if !hasSystem && (!noSystem || len(messages) == 0) {
@@ -172,8 +177,8 @@ func (p params) afterFormat(message string, r *Request) (next params, ok bool) {
 // fencedBlock matches a code block of Markdown that is marked as JSON or not marked.
 var fencedBlock = regexp.MustCompile("(?is)```(?:json[c5]?)?(.*)```")
 
-// unfenced returns the JSON of an answer that consists of one code block, with or without text around
-// it. It returns any other answer unchanged.
+// unfenced returns the JSON of an answer that consists of one code block, with or without text
+// around it. It returns any other answer unchanged.
 func unfenced(text string) string {
 	if !strings.Contains(text, "```") || json.Valid([]byte(text)) {
 		return text

@@ -20,7 +20,8 @@ const (
 )
 
 func schemaFormat(schema string, strict bool) json.RawMessage {
-	return json.RawMessage(`{"type":"json_schema","json_schema":{"name":"n","strict":` + strconv.FormatBool(strict) + `,"schema":` + schema + `}}`)
+	return json.RawMessage(`{"type":"json_schema","json_schema":{"name":"n","strict":` + strconv.FormatBool(strict) +
+		`,"schema":` + schema + `}}`)
 }
 
 func askWithFormat(format json.RawMessage) *Request {
@@ -70,7 +71,8 @@ func TestTheModelIsToldTheSchema(t *testing.T) {
 		"in a new system message": {sent: []Message{user}, want: []Message{{Role: "system", Content: description}, user}},
 		"after the task's system message": {sent: []Message{{Role: "system", Content: "s"}, user},
 			want: []Message{{Role: "system", Content: "s\n\n" + description}, user}},
-		"without a system role":  {refuse: noSystemRole, sent: []Message{user}, want: []Message{{Role: "user", Content: description + "\n\nq"}}},
+		"without a system role": {refuse: noSystemRole, sent: []Message{user},
+			want: []Message{{Role: "user", Content: description + "\n\nq"}}},
 		"not with SchemaOmitted": {defaults: Defaults{SchemaPrompt: SchemaOmitted}, sent: []Message{user}, want: []Message{user}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -228,7 +230,8 @@ func TestASmallModelIsToldTheSchemaAfterThePrompt(t *testing.T) {
 		"a long one is shared":   {long, []Message{user}, []Message{{Role: "system", Content: long}, user}},
 		"a begun answer is kept": {"Use JSON.", []Message{user, answer}, []Message{{Role: "system", Content: "Use JSON."}, user, answer}},
 	} {
-		r := &Request{Messages: c.messages, format: outputFormat{prompt: c.description}, defaults: Defaults{SchemaPrompt: SchemaAfterPrompt}}
+		r := &Request{Messages: c.messages, format: outputFormat{prompt: c.description},
+			defaults: Defaults{SchemaPrompt: SchemaAfterPrompt}}
 		require.Equal(t, c.want, params{}.describedMessages(r), name)
 		require.Equal(t, user, r.Messages[0], "the task's messages are unchanged")
 	}

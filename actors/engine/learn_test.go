@@ -17,7 +17,8 @@ func TestTokensAreLearnedFromTheMessagesThatWereSent(t *testing.T) {
 	engine := &recordingEngine{}
 	h := newHTTP(t, HTTPOptions{}, engine.ServeHTTP)
 	var learned []Message
-	r := &Runner{Meter: metrics.New(prometheus.NewRegistry()), Now: time.Now, Learn: func(_ string, ms []Message, _, _ int) { learned = ms }}
+	r := &Runner{Meter: metrics.New(prometheus.NewRegistry()), Now: time.Now,
+		Learn: func(_ string, ms []Message, _, _ int) { learned = ms }}
 	for _, q := range []*Request{askWithFormat(schemaFormat(topicSchema, true)), askWithFormat(nil)} {
 		require.NoError(t, r.Ask(t.Context(), h, q, &task.Work{Record: task.Record{Spec: &task.Spec{}}}, &task.Answer{}))
 		require.Equal(t, engine.lastMessages(t), learned)

@@ -22,8 +22,8 @@ import (
 //	params of the model ─► request ─► 400 "temperature …" ─► without it ─► 200 ─► remembered, until the engine cannot be reached
 //
 // What the task itself set stays: its engine's refusal is the task's error. The reasoning effort
-// and the response_format have several forms, of which the engine must accept one: see effort.go and
-// format.go.
+// and the response_format have several forms, of which the engine must accept one: see effort.go
+// and format.go.
 
 // The settings of params.
 const (

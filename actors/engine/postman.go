@@ -51,7 +51,8 @@ func (p Postman) Bring(x *task.Work, answer task.Answer, err error) {
 	_ = p.record(x, &task.Lost{Attempt: x.Attempt, Epoch: x.Epoch, Err: err, RetryAfter: RetryAfterOf(err)}) // it is logged there
 }
 
-// renew asks the task for a new lease. If that fails, the caller may try again until the lease ends.
+// renew asks the task for a new lease. If that fails, the caller may try again until the lease
+// ends.
 func (p Postman) renew(ctx context.Context, x *task.Work) {
 	sent := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, x.Timeout/checksPerTimeout)

@@ -10,7 +10,8 @@ import (
 // Scope returns a warning if a model was not made for a prompt and its response format, or "".
 type Scope func(prompt string, format json.RawMessage) string
 
-// warning applies the scope to the last user message of a request, or to the prompt of a completion.
+// warning applies the scope to the last user message of a request, or to the prompt of a
+// completion.
 func (s Scope) warning(r *Request) string {
 	if s == nil || r.Endpoint == task.EndpointEmbeddings {
 		return ""

@@ -42,9 +42,10 @@ func TestWatchdog(t *testing.T) {
 		message     string
 	}{
 		"an engine without counters is slow": {needs: 170 * time.Second, endsAfter: 170 * time.Second},
-		"an engine without counters hangs":   {needs: 50 * minute, endsAfter: 3 * minute, kind: fault.Timeout, message: "no sign of progress"},
-		"the third try waits longer":         {needs: 11 * minute, try: 3, endsAfter: 11 * minute},
-		"the counters change":                {needs: 50 * minute, countsFor: 50 * minute, endsAfter: 50 * minute},
+		"an engine without counters hangs": {needs: 50 * minute, endsAfter: 3 * minute, kind: fault.Timeout,
+			message: "no sign of progress"},
+		"the third try waits longer": {needs: 11 * minute, try: 3, endsAfter: 11 * minute},
+		"the counters change":        {needs: 50 * minute, countsFor: 50 * minute, endsAfter: 50 * minute},
 		"the counters stop": {
 			needs: 50 * minute, countsFor: 20 * minute, endsAfter: 23 * minute, kind: fault.Timeout, message: "no sign of progress"},
 		"the counters never stop": {
@@ -53,7 +54,8 @@ func TestWatchdog(t *testing.T) {
 		"one request hangs beside short ones": {
 			needs: 50 * minute, othersTake: time.Second, endsAfter: 10 * minute, kind: fault.Timeout, message: "answers other requests"},
 		"the lease is not renewed": {
-			needs: 50 * minute, countsFor: 50 * minute, unreachable: true, endsAfter: 90 * time.Second, kind: fault.Unavailable, message: "lease"},
+			needs: 50 * minute, countsFor: 50 * minute, unreachable: true, endsAfter: 90 * time.Second,
+			kind: fault.Unavailable, message: "lease"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -72,7 +74,8 @@ func TestWatchdog(t *testing.T) {
 						d.progress.answered(sent)
 					}
 				}()
-				x := &task.Work{ID: "a", Left: 90 * time.Second, Timeout: minute, Limit: time.Hour, Record: task.Record{Tries: max(c.try, 1)}}
+				x := &task.Work{ID: "a", Left: 90 * time.Second, Timeout: minute, Limit: time.Hour,
+					Record: task.Record{Tries: max(c.try, 1)}}
 				x.Arrive(nil, task.NewHeld(func() time.Duration { return time.Since(began) }))
 				err := d.run(t.Context(), x, func(ctx context.Context) error { return wait(ctx, c.needs) })
 				require.InDelta(t, c.endsAfter.Seconds(), time.Since(began).Seconds(), 15)

@@ -59,7 +59,8 @@ func encodeChat(buf *bytes.Buffer, r *Request, p params) error {
 	if err := enc.Encode(&q); err != nil || len(further) == 0 {
 		return err
 	}
-	// Join the two objects: remove the end of the first one, and make the start of the second a comma.
+	// Join the two objects: remove the end of the first one, and make the start of the second a
+	// comma.
 	end := buf.Len() - len("}\n")
 	buf.Truncate(end)
 	if err := enc.Encode(further); err != nil {
@@ -138,7 +139,8 @@ func decodeChat(name string, r *Request, body []byte) (*Response, error) {
 	case end == finishHeld:
 		return nil, fault.New(fault.Refused, "infer.http", name, "the engine's content filter blocked the answer")
 	case end == finishCut && (thinking != "" || a.Usage.V.Thoughts.V.Tokens > 0):
-		return nil, fault.New(fault.Invalid, "infer.http", name, "the answer reached its length limit before any content: the model was still thinking").
+		return nil, fault.New(fault.Invalid, "infer.http", name,
+			"the answer reached its length limit before any content: the model was still thinking").
 			WithRemedy("raise max_tokens, or set reasoning_effort to none or low")
 	case end == finishCut:
 		return nil, fault.New(fault.Invalid, "infer.http", name, "the answer reached its length limit before any content").
@@ -148,7 +150,8 @@ func decodeChat(name string, r *Request, body []byte) (*Response, error) {
 	case !m.Content.Set || thinking != "" && c.FinishReason == "":
 		return nil, fault.New(fault.Malformed, "infer.http", name, "the engine answered with content null (finish_reason %q)", c.FinishReason)
 	}
-	res := a.Usage.V.into(&Response{Text: answer, Reasoning: thinking, FinishReason: string(c.FinishReason), Model: cmp.Or(a.Model.V, r.Model)})
+	res := a.Usage.V.into(&Response{Text: answer, Reasoning: thinking, FinishReason: string(c.FinishReason),
+		Model: cmp.Or(a.Model.V, r.Model)})
 	warn(r, res) // by what the engine counted
 	boundUsage(r, res, len(body), 1)
 	return res, nil

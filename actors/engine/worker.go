@@ -231,7 +231,8 @@ func (w *Worker) ran(c actor.Context, m ran) {
 	}
 	if m.textsMax > 0 && m.textsMax < w.stock.textsMax {
 		w.stock.textsMax = m.textsMax
-		w.Log.Debug("engine refuses long lists of texts: embedding requests get shorter ones", "engine", w.Engine.Name(), "texts", m.textsMax)
+		w.Log.Debug("engine refuses long lists of texts: embedding requests get shorter ones", "engine", w.Engine.Name(),
+			"texts", m.textsMax)
 	}
 	w.inFlight--
 	w.stuck = false

@@ -71,7 +71,8 @@ func CheckParams(params map[string]json.RawMessage, field string) error {
 	for _, name := range slices.Sorted(maps.Keys(params)) {
 		if !paramName.MatchString(name) {
 			return bad(field, "has a field with the name %.80q", name).
-				WithRemedy(`use at most 64 letters, digits, _ and -; write a nested field as an object, like {"thinking":{"type":"enabled"}}`)
+				WithRemedy(`use at most 64 letters, digits, _ and -; ` +
+					`write a nested field as an object, like {"thinking":{"type":"enabled"}}`)
 		}
 		// Some engines ignore the case of names.
 		if remedy, reserved := reservedParams[strings.ToLower(name)]; reserved {

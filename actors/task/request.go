@@ -119,7 +119,8 @@ func (s *Spec) validateRequest() error {
 		return err
 	}
 	for field, given := range map[string]bool{"system": s.System != "", "steps": len(s.Steps) > 0, "data_url": s.DataURL != "", "max_tokens": s.MaxTokens != 0,
-		"temperature": s.Temperature != nil, "top_p": s.TopP != nil, "seed": s.Seed != nil, "stop": len(s.Stop) > 0, "response_format": len(s.Format) > 0, "repair": s.Repair != nil,
+		"temperature": s.Temperature != nil, "top_p": s.TopP != nil, "seed": s.Seed != nil, "stop": len(s.Stop) > 0,
+		"response_format": len(s.Format) > 0, "repair": s.Repair != nil,
 		"reasoning_effort": s.ReasoningEffort != "", "params": len(s.Params) > 0} {
 		if given {
 			return bad(field, "cannot be combined with request: set it in the request itself")

@@ -29,7 +29,8 @@ const (
 )
 
 // devPassed are the flags of dev that every node gets as they are.
-var devPassed = append([]string{"config", "set", "engine", "model", "model-name", "worker", "workers", "shards", "drain", "log-level", "log-format"},
+var devPassed = append([]string{"config", "set", "engine", "model", "model-name", "worker", "workers", "shards", "drain",
+	"log-level", "log-format"},
 	engineFlags...)
 
 func newDev(app *cli.App) *cobra.Command {

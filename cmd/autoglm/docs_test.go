@@ -176,7 +176,8 @@ func (s *session) serve(t *testing.T, command string) {
 		s.stop()
 	}
 	cmd := s.command(t, "exec "+command)
-	cmd.Env = append(cmd.Env, "AUTOGLM_HTTP_LISTEN="+s.node, "AUTOGLM_TOOLS_ALLOWED_NETS=127.0.0.1", "AUTOGLM_TOOLS_WASM_DIR="+s.dir+"/srv/modules",
+	cmd.Env = append(cmd.Env, "AUTOGLM_HTTP_LISTEN="+s.node, "AUTOGLM_TOOLS_ALLOWED_NETS=127.0.0.1",
+		"AUTOGLM_TOOLS_WASM_DIR="+s.dir+"/srv/modules",
 		"AUTOGLM_SOURCE_ALLOWED_DIRS="+s.dir+"/data", "AUTOGLM_SINK_ALLOWED_DIRS="+s.dir+"/srv/results")
 	switch {
 	case s.defaults:

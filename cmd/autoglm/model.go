@@ -32,8 +32,10 @@ func newModel(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "model", Short: "Download models; load, replace and unload them on running nodes",
 		Long: "pull, pulled and remove manage the models on this machine, and need no node. More: docs/models.md.\n\n" +
-			"The other commands are for the operator. They change the engines of running nodes without a restart and without failed requests. Models\n" +
-			"that you load are loaded again after a restart; for engines in the configuration file, that file applies. More: docs/engines.md.",
+			"The other commands are for the operator. They change the engines of running nodes without a restart and without " +
+			"failed requests. Models\n" +
+			"that you load are loaded again after a restart; for engines in the configuration file, that file applies. More: " +
+			"docs/engines.md.",
 	}
 	cli.Group(cmd)
 	cmd.AddCommand(newModelList(app), newModelLoad(app), newModelSwap(app), newModelPromote(app), newModelRollback(app), newModelUnload(app))
@@ -166,19 +168,22 @@ func (m *modelFlags) add(app *cli.App, cmd *cobra.Command, node, nodes string) {
 	f := cmd.Flags()
 	f.StringVar(&m.node, "node", node, "`name` of the node, or all; default: "+nodes)
 	f.BoolVar(&m.noWait, "no-wait", false, "return at once, without waiting for the change to complete")
-	f.DurationVar(&m.limit, "timeout", modelWait, "maximum time to wait, by default without the time for a download; the change continues after it")
+	f.DurationVar(&m.limit, "timeout", modelWait,
+		"maximum time to wait, by default without the time for a download; the change continues after it")
 }
 
 func (m *modelFlags) addSpec(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&m.spec.Path, "path", "", "`model`: OWNER/REPO[:QUANT] or a URL on a hub, which the node downloads; or a GGUF file or folder on the node's machine")
+	f.StringVar(&m.spec.Path, "path", "",
+		"`model`: OWNER/REPO[:QUANT] or a URL on a hub, which the node downloads; or a GGUF file or folder on the node's machine")
 	f.StringVar(&m.spec.URL, "url", "", "`URL` of an engine with an OpenAI-compatible API, instead of a file")
 	f.StringVar(&m.spec.Preset, "preset", "", "`server` that the node starts for --path: llama-server, vllm or sglang; model.allowed_commands must permit it")
 	f.StringSliceVar(&m.spec.Command, "command", nil, "`program,argument,…` to start another server, as templates; model.allowed_commands must permit it; repeatable")
 	f.StringArrayVar(&m.spec.Args, "arg", nil, "further `argument` of the preset or command, like --arg=--dtype=half; repeatable")
 	f.StringToStringVar(&m.spec.Env, "env", nil, "environment variable for the command, as `NAME=VALUE`; repeatable")
 	cli.Complete(cmd, "preset", "llama-server", "vllm", "sglang")
-	f.StringSliceVar(&m.spec.Models, "model", nil, "model `name` that tasks use (default: its name on the hub; NAME for a file; for a URL, the names that the engine reports)")
+	f.StringSliceVar(&m.spec.Models, "model", nil,
+		"model `name` that tasks use (default: its name on the hub; NAME for a file; for a URL, the names that the engine reports)")
 	f.StringSliceVar(&m.spec.Aliases, "alias", nil, "additional `name` for its first model; repeatable")
 	addEngineFlags(cmd)
 	f.IntVar(&m.spec.Workers, "workers", 0, "number of processes (default: model.workers, or as the node plans)")
@@ -206,7 +211,8 @@ func (m *modelFlags) run(cmd *cobra.Command, app *cli.App, what string, begin fu
 	if err := readEngineFlags(cmd.Flags(), &m.spec); err != nil {
 		return err
 	}
-	if m.spec.Path != "" && !config.IsHubName(m.spec.Path) { // as this machine has it: right where the node is on it, and else refused by name
+	// as this machine has it: right where the node is on it, and else refused by name
+	if m.spec.Path != "" && !config.IsHubName(m.spec.Path) {
 		if m.spec.Path, err = filepath.Abs(m.spec.Path); err != nil {
 			return cli.Usage("--path: %v", err)
 		}
@@ -297,9 +303,10 @@ func lostNote(e wire.EngineEntry, remedy string) (text string) {
 	return text
 }
 
-// follow waits for the changes, and shows the download of the first node that has one. A download that
-// makes progress does not count towards the default --timeout.
-func (m *modelFlags) follow(cmd *cobra.Command, app *cli.App, c *client.Client, what string, begun []wire.EngineEntry) ([]wire.EngineEntry, error) {
+// follow waits for the changes, and shows the download of the first node that has one. A download
+// that makes progress does not count towards the default --timeout.
+func (m *modelFlags) follow(cmd *cobra.Command, app *cli.App, c *client.Client, what string,
+	begun []wire.EngineEntry) ([]wire.EngineEntry, error) {
 	ctx, cancel := context.WithCancelCause(cmd.Context())
 	defer cancel(nil)
 	limit := time.AfterFunc(m.limit, func() { cancel(context.DeadlineExceeded) })
@@ -322,9 +329,10 @@ func (m *modelFlags) follow(cmd *cobra.Command, app *cli.App, c *client.Client, 
 	})
 }
 
-// followEngines waits until the changes have ended, and returns the engines as they are then. It calls
-// seen with each state before that.
-func followEngines(ctx context.Context, c *client.Client, what string, begun []wire.EngineEntry, seen func([]wire.EngineEntry)) ([]wire.EngineEntry, error) {
+// followEngines waits until the changes have ended, and returns the engines as they are then. It
+// calls seen with each state before that.
+func followEngines(ctx context.Context, c *client.Client, what string, begun []wire.EngineEntry,
+	seen func([]wire.EngineEntry)) ([]wire.EngineEntry, error) {
 	t := time.NewTicker(modelLook)
 	defer t.Stop()
 	for {
@@ -379,7 +387,8 @@ func newModelLoad(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "load OWNER/REPO[:QUANT] | NAME", Short: "Load a model, or use an engine at a URL",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
-		Long: "Adds an engine to a running node. The argument is a model in any form of --path, or the name of an engine that the flags describe.\n" +
+		Long: "Adds an engine to a running node. The argument is a model in any form of --path, or the name of an engine " +
+			"that the flags describe.\n" +
 			"The node downloads a model that it does not have. autoglm model unload cancels the download.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
@@ -417,7 +426,8 @@ func newModelSwap(app *cli.App) *cobra.Command {
 	var m modelFlags
 	var canary int
 	cmd := &cobra.Command{
-		Use: "swap NAME", Short: "Replace the model or URL of an engine", Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "swap NAME", Short: "Replace the model or URL of an engine", Args: cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Starts the new model next to the old one. When the new model has answered a test request, it takes over; running requests complete on the\n" +
 			"old one, which is kept for ten minutes for a rollback. If the new model does not start, nothing changes. Settings without a flag stay the same.",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -12,7 +12,8 @@ import (
 	"github.com/open-autoglm/autoglm/node/hub"
 )
 
-// modelFileCommands are the subcommands of "model" that work on this machine's files, without a node.
+// modelFileCommands are the subcommands of "model" that work on this machine's files, without a
+// node.
 func modelFileCommands(app *cli.App) []*cobra.Command {
 	return []*cobra.Command{newModelPull(app), newModelPulled(app), newModelRemove(app)}
 }
@@ -109,7 +110,8 @@ func newModelRemove(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove MODEL", Aliases: []string{"rm"},
 		Short: "Delete a downloaded model from this machine", Args: cobra.ExactArgs(1),
-		Long: "Deletes a model that autoglm model pulled lists. Unload the model first: a node cannot restart a worker without its file.\n" +
+		Long: "Deletes a model that autoglm model pulled lists. Unload the model first: " +
+			"a node cannot restart a worker without its file.\n" +
 			"Your own folders and the Hugging Face cache are never changed.",
 		ValidArgsFunction: func(*cobra.Command, []string, string) (names []string, _ cobra.ShellCompDirective) {
 			models, _ := hub.List(hub.Options{}) // without a cache there is nothing to complete
@@ -133,8 +135,8 @@ func newModelRemove(app *cli.App) *cobra.Command {
 	return cmd
 }
 
-// resolveModel returns the model that a reference names, and pulls it first if necessary. It shows the
-// progress on standard error. worker is the path of glm-worker, and may be empty.
+// resolveModel returns the model that a reference names, and pulls it first if necessary. It shows
+// the progress on standard error. worker is the path of glm-worker, and may be empty.
 func resolveModel(ctx context.Context, app *cli.App, reference, worker string) (hub.Model, error) {
 	shown := &pullProgress{app: app, reference: reference}
 	defer shown.finish()

@@ -44,9 +44,11 @@ func TestEngineFlagsApplyToConfiguredEngines(t *testing.T) {
 		c, _, err := from.load(cmd.Flags())
 		return c, err
 	}
-	c, err := load("--engine embedded --engine http://h --engine echo --gpu none --max-tokens 9 --temperature 1 --reasoning-effort low --param top_k=20")
+	c, err := load("--engine embedded --engine http://h --engine echo --gpu none --max-tokens 9 --temperature 1 " +
+		"--reasoning-effort low --param top_k=20")
 	require.NoError(t, err)
-	remote := node.EngineConfig{URL: "http://h", MaxTokens: 9, Temperature: "1", ReasoningEffort: "low", Params: map[string]json.RawMessage{"top_k": []byte("20")}}
+	remote := node.EngineConfig{URL: "http://h", MaxTokens: 9, Temperature: "1", ReasoningEffort: "low",
+		Params: map[string]json.RawMessage{"top_k": []byte("20")}}
 	embedded := remote
 	embedded.URL, embedded.GPU = "embedded", "none"
 	require.Equal(t, []node.EngineConfig{embedded, remote, {URL: "echo"}}, c.Engines)

@@ -17,7 +17,8 @@ func TestPython(t *testing.T) {
 	}
 	t.Parallel()
 	runPython(t, pythonWith(t), "AUTOGLM_SERVER=http://"+newTables(t).node.HTTPAddr(), "unittest")
-	runPython(t, pythonWith(t), "AUTOGLM_SCRIPTED_SERVER=http://"+newTables(t, scriptedEngine(t)).node.HTTPAddr(), "unittest", "tests.test_answers")
+	runPython(t, pythonWith(t), "AUTOGLM_SCRIPTED_SERVER=http://"+newTables(t, scriptedEngine(t)).node.HTTPAddr(),
+		"unittest", "tests.test_answers")
 }
 
 // TestPythonStyle checks the Python package and the script of make peers with flake8 and mypy.

@@ -44,7 +44,8 @@ func TestRealChatModel(t *testing.T) {
 	require.Contains(t, s.output(t, "autoglm submit --prompt 'What is the capital of France?' --max-tokens 30 --wait"), "Paris")
 
 	s.write(t, "in.csv", "Country\nItaly\nJapan\n")
-	rows := jsonRows(t, s.output(t, "autoglm table in.csv --ask 'What is the capital of {Country}?' --columns 'capital: Paris|Rome|Tokyo' --format jsonl"))
+	rows := jsonRows(t, s.output(t, "autoglm table in.csv --ask 'What is the capital of {Country}?' "+
+		"--columns 'capital: Paris|Rome|Tokyo' --format jsonl"))
 	require.Equal(t, []map[string]string{{"Country": "Italy", "capital": "Rome"}, {"Country": "Japan", "capital": "Tokyo"}}, rows)
 
 	cut := s.output(t, "autoglm submit --prompt 'Tell a long story.' --max-tokens 3 --wait -o json")
@@ -86,7 +87,8 @@ func (s *session) embed(t *testing.T, texts []string) (vectors [][]float64) {
 	}
 	s.write(t, "texts.jsonl", lines.String())
 	var batch struct{ ID string }
-	require.NoError(t, json.Unmarshal([]byte(s.output(t, "autoglm batch create texts.jsonl --endpoint /v1/embeddings --wait -o json")), &batch))
+	require.NoError(t, json.Unmarshal([]byte(s.output(t, "autoglm batch create texts.jsonl --endpoint /v1/embeddings --wait -o json")),
+		&batch))
 	s.output(t, "autoglm batch results "+batch.ID+" --out vectors.jsonl")
 	out, err := os.ReadFile(filepath.Join(s.dir, "vectors.jsonl"))
 	require.NoError(t, err)

@@ -23,12 +23,14 @@ func TestTheShippedModelWarnsOfOtherPrompts(t *testing.T) {
 	require.Contains(t, s.output(t, "autoglm submit --prompt 'What is the capital of France?' --wait 2>&1 >/dev/null"), remedy)
 
 	s.write(t, "in.csv", "Country\nFrance\n")
-	row := jsonRows(t, s.output(t, "autoglm table in.csv --ask 'code=Country code of {Country}' --ask 'city=Capital of {Country}' --format jsonl"))[0]
+	row := jsonRows(t, s.output(t, "autoglm table in.csv --ask 'code=Country code of {Country}' "+
+		"--ask 'city=Capital of {Country}' --format jsonl"))[0]
 	require.Equal(t, "FR", row["code"])
 	require.Regexp(t, "^city: .*"+remedy, row["warnings"])
 
 	for prompt, warns := range map[string]bool{"Country code of Japan": false, "Write a poem": true} {
-		s.write(t, "task.json", `{"endpoint":"/v1/chat/completions","request":{"max_tokens":20,"messages":[{"role":"user","content":"`+prompt+`"}]}}`)
+		s.write(t, "task.json", `{"endpoint":"/v1/chat/completions","request":{"max_tokens":20,"messages":[{"role":"user",`+
+			`"content":"`+prompt+`"}]}}`)
 		var result wire.Result
 		require.NoError(t, json.Unmarshal([]byte(s.output(t, "autoglm submit task.json --wait")), &result))
 		require.Equal(t, warns, strings.Contains(result.Warning, remedy), "%s: %s", prompt, result.Warning)

@@ -129,13 +129,15 @@ func TestTableParameters(t *testing.T) {
 	require.JSONEq(t, sentParameters, jsonRows(t, out)[0]["q"])
 
 	var batch struct{ ID string }
-	table := `{"questions":[{"column":"q","question":"Say {Text}"}],"max_tokens":50,"temperature":0.5,"reasoning_effort":"low","params":{"top_k":20}}`
+	table := `{"questions":[{"column":"q","question":"Say {Text}"}],"max_tokens":50,"temperature":0.5,` +
+		`"reasoning_effort":"low","params":{"top_k":20}}`
 	require.Equal(t, http.StatusOK, x.post("/v1/batches", `{"input_file_id":"`+x.upload(args[0])+`","table":`+table+`}`, &batch))
 	x.ended(batch.ID)
 	content, _, _ := x.get("/v1/batches/" + batch.ID + "/content?format=jsonl")
 	require.JSONEq(t, sentParameters, jsonRows(t, string(content))[0]["q"])
 
-	for flag, value := range map[string]string{"--max-tokens": "-1", "--temperature": "3", "--reasoning-effort": "much", "--param": "model=m"} {
+	for flag, value := range map[string]string{"--max-tokens": "-1", "--temperature": "3", "--reasoning-effort": "much",
+		"--param": "model=m"} {
 		_, _, err := x.run(t.Context(), "", append(args, flag, value)...)
 		require.ErrorContains(t, err, flag)
 	}

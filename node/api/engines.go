@@ -34,7 +34,8 @@ func (s *Server) engineRoutes(api huma.API) {
 		return s.enginesAnswer(ctx, func() (wire.Engines, error) { return s.engines.EngineTable(ctx) })
 	})
 	huma.Register(api, huma.Operation{OperationID: "load-engine", Method: "POST", Path: "/v1/engines", Tags: tags, Middlewares: local, DefaultStatus: http.StatusAccepted,
-		Summary: "Load an engine", Description: "The node downloads a model from a hub if necessary. The engine takes tasks after it has answered a test request. It is loaded again when the node restarts." + begins,
+		Summary: "Load an engine", Description: "The node downloads a model from a hub if necessary. " +
+			"The engine takes tasks after it has answered a test request. It is loaded again when the node restarts." + begins,
 		Errors: []int{403, 404, 409, 422, 503}}, func(ctx context.Context, in *loadEngineInput) (*enginesOutput, error) {
 		return s.changeEngine(ctx, in.Body.Node, "load", in.Body.Name, in.Body.Spec, 0)
 	})
@@ -63,7 +64,9 @@ func (s *Server) engineRoutes(api huma.API) {
 		return s.changeEngine(ctx, node, "rollback", in.Name, wire.EngineSpec{}, 0)
 	})
 	huma.Register(api, huma.Operation{OperationID: "unload-engine", Method: "DELETE", Path: "/v1/engines/{name}", Tags: tags, Middlewares: local, DefaultStatus: http.StatusAccepted,
-		Summary: "Unload an engine", Description: "Running requests complete, and waiting tasks go to other engines. A load that is still downloading is cancelled. Tasks for a model that no engine serves wait until one does. An engine from the configuration file is loaded again when the node restarts." + begins,
+		Summary: "Unload an engine", Description: "Running requests complete, and waiting tasks go to other engines. " +
+			"A load that is still downloading is cancelled. Tasks for a model that no engine serves wait until one does. " +
+			"An engine from the configuration file is loaded again when the node restarts." + begins,
 		Errors: []int{403, 404, 409, 422, 503}}, func(ctx context.Context, in *unloadEngineInput) (*enginesOutput, error) {
 		return s.changeEngine(ctx, in.Node, "unload", in.Name, wire.EngineSpec{}, 0)
 	})

@@ -185,7 +185,8 @@ func (m manifest) isComplete() bool {
 }
 
 func (m manifest) model(name string) Model {
-	model := Model{Name: name, Path: filepath.Join(m.dir, m.Path), Reference: m.Reference, Quant: m.Quant, Commit: m.Commit, Pulled: m.Pulled}
+	model := Model{Name: name, Path: filepath.Join(m.dir, m.Path), Reference: m.Reference, Quant: m.Quant, Commit: m.Commit,
+		Pulled: m.Pulled}
 	for _, size := range m.Sizes {
 		model.Bytes += size
 	}

@@ -62,8 +62,8 @@ func newClient(r reference, pause time.Duration) *client {
 }
 
 // RoundTrip adds the token to requests for the hub itself, and to no others. Go's own rule for
-// redirects would also send it to subdomains and other ports. The default transport uses the proxies
-// of the environment.
+// redirects would also send it to subdomains and other ports. The default transport uses the
+// proxies of the environment.
 func (c *client) RoundTrip(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context())
 	req.Header.Set("User-Agent", "autoglm")
@@ -121,7 +121,8 @@ func (c *client) retry(ctx context.Context, try func() (progressed bool, err err
 
 // get requests the bytes from offset on, and calls read with a successful response. Errors of the
 // network, also those of body, have the kind fault.Unavailable.
-func (c *client) get(parent context.Context, address string, offset int64, read func(status int, header http.Header, body io.Reader) error) error {
+func (c *client) get(parent context.Context, address string, offset int64,
+	read func(status int, header http.Header, body io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	watchdog := time.AfterFunc(c.stall, func() { cancel(errStalled) })
@@ -175,7 +176,8 @@ func (c *client) statusError(status int, code string) error {
 		return failure(fault.NotFound, c.ref, "the repository has no such revision").WithRemedy("name an existing branch, tag or commit")
 	case status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusNotFound:
 		return failure(fault.NotFound, c.ref, "%s has no such model, or denies access to it (HTTP %d)", c.host(), status).
-			WithRemedy("check the name; a private or gated repository needs a valid %s; autoglm model pull recommends models", tokenVariable)
+			WithRemedy("check the name; a private or gated repository needs a valid %s; autoglm model pull recommends models",
+				tokenVariable)
 	case status == http.StatusTooManyRequests:
 		return failure(fault.Unavailable, c.ref, "%s limits the rate of requests", c.host()).
 			WithRemedy("try again in a few minutes, or set %s for a higher limit", tokenVariable)

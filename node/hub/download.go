@@ -17,8 +17,8 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// partSuffix marks a file that is incomplete or not verified. Only such files are written to: a file
-// without it may be a link into the cache of another program.
+// partSuffix marks a file that is incomplete or not verified. Only such files are written to: a
+// file without it may be a link into the cache of another program.
 const partSuffix = ".part"
 
 // transfer is a file that has to be downloaded.

@@ -23,7 +23,8 @@ type Model struct {
 	Commit    string    `json:"commit,omitempty"` // of the repository, if the hub names it
 	Pulled    time.Time `json:"pulled,omitzero"`  // zero for a GGUF file in a local folder
 
-	// Incomplete marks what is left of an interrupted pull. Only List and Remove return such a model.
+	// Incomplete marks what is left of an interrupted pull. Only List and Remove return such a
+	// model.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
@@ -62,9 +63,9 @@ type Progress struct {
 	Done, Total int64 // in bytes; a resumed download counts only the missing bytes
 }
 
-// Resolve returns the model that a reference names; see IsReference. It sends no request for a model
-// that was pulled before. Otherwise it downloads the model, and converts it if necessary. Several
-// processes may resolve the same model at once.
+// Resolve returns the model that a reference names; see IsReference. It sends no request for a
+// model that was pulled before. Otherwise it downloads the model, and converts it if necessary.
+// Several processes may resolve the same model at once.
 func Resolve(ctx context.Context, reference string, o Options) (Model, error) {
 	r, err := parse(reference)
 	if err != nil {
@@ -99,8 +100,8 @@ func Resolve(ctx context.Context, reference string, o Options) (Model, error) {
 	return m.model(r.name), nil
 }
 
-// Lookup is Resolve without downloads, conversions and writes. The boolean is false if the model has
-// to be pulled first.
+// Lookup is Resolve without downloads, conversions and writes. The boolean is false if the model
+// has to be pulled first.
 func Lookup(reference string, o Options) (Model, bool, error) {
 	r, err := parse(reference)
 	if err != nil {

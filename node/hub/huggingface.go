@@ -62,7 +62,8 @@ func (c *client) listHuggingFace(ctx context.Context) (listing, error) {
 	return listing{}, c.malformed()
 }
 
-// huggingFaceHome is the folder of Hugging Face's own tools. It is empty if there is no home folder.
+// huggingFaceHome is the folder of Hugging Face's own tools. It is empty if there is no home
+// folder.
 func huggingFaceHome() string {
 	if dir := os.Getenv("HF_HOME"); dir != "" {
 		return dir

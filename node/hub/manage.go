@@ -30,8 +30,8 @@ func List(o Options) ([]Model, error) {
 	return models, nil
 }
 
-// Remove deletes the model that a reference names, and returns what it deleted. A reference without a
-// quantisation also deletes the unfinished pulls of its repository. Files outside the cache stay.
+// Remove deletes the model that a reference names, and returns what it deleted. A reference without
+// a quantisation also deletes the unfinished pulls of its repository. Files outside the cache stay.
 func Remove(ctx context.Context, reference string, o Options) ([]Model, error) {
 	dir, err := CacheDir(o)
 	if err != nil {
@@ -90,7 +90,8 @@ func (c cache) contents() (all []stored) {
 				}
 				partial := filepath.Join(repoDir, partialName)
 				if name, err := os.ReadFile(filepath.Join(partial, referenceName)); err == nil {
-					model := Model{Name: string(name), Reference: string(name), Path: partial, Bytes: folderBytes(partial), Incomplete: true}
+					model := Model{Name: string(name), Reference: string(name), Path: partial, Bytes: folderBytes(partial),
+						Incomplete: true}
 					all = append(all, stored{Model: model, dir: partial})
 				}
 			}

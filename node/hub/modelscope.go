@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// listModelScope uses the routes of ModelScope's own SDK. The list names no commit; if the repository
-// changes during a download, the checksums reveal it.
+// listModelScope uses the routes of ModelScope's own SDK. The list names no commit; if the
+// repository changes during a download, the checksums reveal it.
 func (c *client) listModelScope(ctx context.Context) (listing, error) {
 	api := modelScope.endpoint() + "/api/v1/models/" + c.ref.repo + "/repo"
 	revision := cmp.Or(c.ref.revision, modelScope.defaultRevision())

@@ -173,7 +173,8 @@ func (p *pull) fetch(ctx context.Context, files []file, dir string, extra int64)
 	return p.downloadAll(ctx, missing)
 }
 
-// existing finds a model that was pulled under another name, such as OWNER/REPO for OWNER/REPO:Q8_0.
+// existing finds a model that was pulled under another name, such as OWNER/REPO for
+// OWNER/REPO:Q8_0.
 func (p *pull) existing(variant string) (manifest, bool) {
 	m, ok := readManifest(filepath.Join(p.cache.repoDir(p.ref), variant))
 	return m, ok && m.isComplete() && (p.ref.origin != localFolder || m.Commit == p.listing.commit)
@@ -190,8 +191,9 @@ func (p *pull) addSelector(m manifest) (manifest, error) {
 // publish turns dir, whose files are verified and synced, into a model of the cache.
 func (p *pull) publish(dir, variant, quant string, files []file) (manifest, error) {
 	m := manifest{Reference: p.ref.String(), Name: p.ref.name, Revision: p.ref.revision, Commit: p.listing.commit, Quant: quant,
-		Selectors: []string{p.ref.selector()}, Path: files[0].path, Sizes: map[string]int64{}, Pulled: time.Now().UTC().Truncate(time.Second),
-		dir: filepath.Join(p.cache.repoDir(p.ref), variant)}
+		Selectors: []string{p.ref.selector()}, Path: files[0].path, Sizes: map[string]int64{},
+		Pulled: time.Now().UTC().Truncate(time.Second),
+		dir:    filepath.Join(p.cache.repoDir(p.ref), variant)}
 	if quant != "" && quant != p.ref.selector() && p.quantSelects(quant, files[0]) {
 		m.Selectors = append(m.Selectors, quant)
 	}
@@ -220,8 +222,8 @@ func (p *pull) quantSelects(quant string, first file) bool {
 	return err == nil && len(s.gguf) > 0 && s.gguf[0] == first
 }
 
-// checkGGUFs refuses files in dir that are damaged or no GGUF files. It accepts tensor types that only
-// newer versions of llama.cpp know, because llama-server may run the files.
+// checkGGUFs refuses files in dir that are damaged or no GGUF files. It accepts tensor types that
+// only newer versions of llama.cpp know, because llama-server may run the files.
 func checkGGUFs(r reference, dir string, files []file) error {
 	for _, f := range files {
 		_, err := gguf.Check(filepath.Join(dir, f.path))

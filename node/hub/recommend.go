@@ -20,7 +20,8 @@ var recommendations = []Recommendation{
 	{Reference: "zai-org/glm-edge-1.5b-chat-gguf:Q4_K_M", Bytes: 980 * megabyte, Note: "1.5B parameters"},
 	{Reference: "HuggingFaceTB/SmolLM2-1.7B-Instruct", Bytes: 1_820 * megabyte, Tested: true, Note: "English"},
 	{Reference: "HuggingFaceTB/SmolLM2-360M-Instruct", Bytes: 387 * megabyte, Tested: true, Note: "English; for trials, often wrong"},
-	{Reference: "sentence-transformers/all-MiniLM-L6-v2", Bytes: 46 * megabyte, Embeds: true, Tested: true, Note: "English; 384 dimensions"},
+	{Reference: "sentence-transformers/all-MiniLM-L6-v2", Bytes: 46 * megabyte, Embeds: true, Tested: true,
+		Note: "English; 384 dimensions"},
 }
 
 // Recommend returns the models that fit into memory bytes, and those that do not. If memory is 0,

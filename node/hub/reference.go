@@ -38,9 +38,9 @@ var (
 	quantSuffix = regexp.MustCompile(`^(.+):([A-Za-z0-9][A-Za-z0-9_-]{0,31})$`)
 )
 
-// IsReference tells whether s needs Resolve: it is OWNER/REPO[@REVISION][:QUANT], a URL of a hub, or
-// an existing folder. An existing file is no reference. Neither is a missing path that ends in .gguf,
-// so that a mistyped file name causes no download.
+// IsReference tells whether s needs Resolve: it is OWNER/REPO[@REVISION][:QUANT], a URL of a hub,
+// or an existing folder. An existing file is no reference. Neither is a missing path that ends in
+// .gguf, so that a mistyped file name causes no download.
 func IsReference(s string) bool {
 	if stat, err := os.Stat(s); err == nil {
 		return stat.IsDir()
@@ -85,7 +85,8 @@ func parse(s string) (reference, error) {
 	if m == nil || r.bare && isGGUF(rest) || r.file != "" && (!isGGUF(r.file) || !isSafePath(r.file) || r.quant != "") ||
 		r.revision != "" && !isSafePath(r.revision) {
 		return reference{}, fault.New(fault.Invalid, op, "", "%q is neither the name of a model nor an existing folder", s).
-			WithRemedy("write OWNER/REPO or OWNER/REPO:QUANT, or the URL of a repository or a .gguf file on huggingface.co or modelscope.cn")
+			WithRemedy("write OWNER/REPO or OWNER/REPO:QUANT, or the URL of a repository or a .gguf file on huggingface.co " +
+				"or modelscope.cn")
 	}
 	r.repo, r.revision = m[1], cmp.Or(m[2], r.revision)
 	if r.revision == r.origin.defaultRevision() {

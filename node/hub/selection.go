@@ -37,7 +37,8 @@ type selection struct {
 
 var (
 	// defaultQuants is the order of preference if no quantisation is named.
-	defaultQuants = strings.Fields("Q4_K_M Q4_K Q4_K_S Q4_K_XL Q4_0 IQ4_XS IQ4_NL MXFP4 MXFP4_MOE Q5_K_M Q5_K_S Q5_0 Q6_K Q8_0 F16 BF16 F32")
+	defaultQuants = strings.Fields("Q4_K_M Q4_K Q4_K_S Q4_K_XL Q4_0 IQ4_XS IQ4_NL MXFP4 MXFP4_MOE Q5_K_M Q5_K_S Q5_0 Q6_K " +
+		"Q8_0 F16 BF16 F32")
 	metadataNames = strings.Fields(`config.json generation_config.json tokenizer.json tokenizer.model tokenizer_config.json
 		added_tokens.json chat_template.jinja modules.json sentence_bert_config.json model.safetensors.index.json`)
 
@@ -161,8 +162,8 @@ func safetensorsModel(files []file) (s selection) {
 	return s
 }
 
-// isSafePath tells whether a path from a hub stays below the folder that it is joined to, and can be
-// printed on a terminal.
+// isSafePath tells whether a path from a hub stays below the folder that it is joined to, and can
+// be printed on a terminal.
 func isSafePath(name string) bool {
 	return filepath.IsLocal(name) && name == path.Clean(name) && name != "." &&
 		!strings.ContainsFunc(name, func(c rune) bool { return c == '\\' || !unicode.IsPrint(c) })

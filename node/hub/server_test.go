@@ -67,7 +67,8 @@ func newServer(t *testing.T, files map[string]string) *server {
 			_ = json.NewEncoder(w).Encode(map[string]any{"Code": 200, "Data": map[string]any{"Files": entries}})
 		}
 	})
-	mux.HandleFunc("/ms/api/v1/models/"+repo+"/repo", func(w http.ResponseWriter, r *http.Request) { s.file(w, r, r.FormValue("FilePath")) })
+	mux.HandleFunc("/ms/api/v1/models/"+repo+"/repo",
+		func(w http.ResponseWriter, r *http.Request) { s.file(w, r, r.FormValue("FilePath")) })
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -44,7 +44,8 @@ func TestColumns(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []tablefile.Added{{Name: "category"}, {Name: "urgency", Bare: true}, {Name: "sum", Bare: true}, {Name: "note"}, {Name: "day"}, {Name: "city"}}, added)
 	require.Equal(t, `{"type":"object","properties":{"category":{"enum":["billing","technical","other"],"type":"string"},"urgency":{"maximum":5,"minimum":1,"type":"integer"},`+
-		`"sum":{"type":"number"},"note":{"type":"string"},"day":{"format":"date","type":"string"},"city":{"description":"where it is","type":"string"}},`+
+		`"sum":{"type":"number"},"note":{"type":"string"},"day":{"format":"date","type":"string"},`+
+		`"city":{"description":"where it is","type":"string"}},`+
 		`"required":["category","urgency","sum","note","day","city"],"additionalProperties":false}`, string(schema))
 	again, err := ReadSchema(schema)
 	require.NoError(t, err)

@@ -25,7 +25,8 @@ func ReadCapacity() Capacity { return systemCapacity(runtime.NumCPU()) }
 // of this process' cgroups. It returns 0 if the system does not tell.
 func AvailableMemory() int64 { return ReadCapacity().Available }
 
-// linuxCapacity reads /proc and the cgroups of version 1 and 2 from root, the root of the file system.
+// linuxCapacity reads /proc and the cgroups of version 1 and 2 from root, the root of the file
+// system.
 func linuxCapacity(root fs.FS, cpus int) Capacity {
 	read := func(names ...string) string {
 		b, _ := fs.ReadFile(root, strings.TrimPrefix(path.Join(names...), "/")) // a missing file sets no limit

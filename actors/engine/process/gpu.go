@@ -27,7 +27,8 @@ type Device struct {
 // listTimeout bounds a program that lists GPUs. A driver can take seconds to initialise.
 const listTimeout = 20 * time.Second
 
-// deviceLine matches a line of llama-server --list-devices: "  CUDA0: NAME (24080 MiB, 23666 MiB free)".
+// deviceLine matches a line of llama-server --list-devices: "  CUDA0: NAME (24080 MiB, 23666 MiB
+// free)".
 var deviceLine = regexp.MustCompile(`(?m)^\s*(\w+): (.+) \(([1-9]\d*) MiB, (\d+) MiB free\)`)
 
 // LlamaDevices asks llama-server which GPUs it can use. visible is the engine's gpu, and pass is

@@ -8,7 +8,8 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// Demand is the input of PlanLayout: a model, the resources that it may use, and the user's settings.
+// Demand is the input of PlanLayout: a model, the resources that it may use, and the user's
+// settings.
 type Demand struct {
 	Weights int64 // bytes of the model's files
 	Shape   gguf.Shape
@@ -32,7 +33,8 @@ type Layout struct {
 	Weights int64 // bytes that the workers share
 	Private int64 // estimated bytes of all workers in addition to Weights: caches and buffers
 
-	// Shortage is set if explicit settings need more memory than there is. It contains both figures.
+	// Shortage is set if explicit settings need more memory than there is. It contains both
+	// figures.
 	Shortage string
 }
 
@@ -57,8 +59,8 @@ const (
 // Tiny reports whether a model with so many bytes of weights is too small for threads or a GPU.
 func Tiny(weights int64) bool { return weights <= tinyWeightsMax }
 
-// PlanLayout chooses the values that d leaves open. It never changes an explicit setting. It returns
-// an error if the model does not fit, unless both Slots and Ctx are explicit.
+// PlanLayout chooses the values that d leaves open. It never changes an explicit setting. It
+// returns an error if the model does not fit, unless both Slots and Ctx are explicit.
 func PlanLayout(d Demand) (Layout, error) {
 	d.CPUs = max(d.CPUs, 1)
 	if Tiny(d.Weights) {
@@ -94,7 +96,8 @@ func (d Demand) withEmbeddings(l Layout) Layout {
 
 // planTiny gives each processor a worker, as far as memory allows.
 func (d Demand) planTiny() Layout {
-	l := Layout{Threads: max(d.Threads, 1), Slots: cmp.Or(d.Slots, tinySlots), Ctx: cmp.Or(d.Ctx, d.trained(ctxDefault)), Weights: d.Weights}
+	l := Layout{Threads: max(d.Threads, 1), Slots: cmp.Or(d.Slots, tinySlots), Ctx: cmp.Or(d.Ctx, d.trained(ctxDefault)),
+		Weights: d.Weights}
 	workers := int64(min(d.CPUs/l.Threads, WorkersMax))
 	if d.Memory > 0 {
 		workers = min(workers, (d.Memory-d.Weights)/d.private(l))

@@ -32,8 +32,9 @@ type preset struct {
 }
 
 var presets = map[string]preset{
-	// llama-server divides --ctx-size among its slots. Without --ctx-size it divides the model's own
-	// context too, unless the cache is unified. That is set by a variable, which old versions ignore.
+	// llama-server divides --ctx-size among its slots. Without --ctx-size it divides the model's
+	// own context too, unless the cache is unified. That is set by a variable, which old versions
+	// ignore.
 	LlamaServer: {
 		command: []string{"llama-server", "--model", "{{.Path}}", "--alias", "{{.Model}}", "--host", "{{.Socket}}", "--jinja",
 			"--parallel", "{{.Slots}}", "{{if .Ctx}}--ctx-size{{end}}", "{{if .Ctx}}{{mul .Ctx .Slots}}{{end}}"},
@@ -51,13 +52,15 @@ var presets = map[string]preset{
 		parallel: strings.Fields("--tensor-parallel-size -tp --pipeline-parallel-size -pp --data-parallel-size -dp"),
 	},
 	SGLang: {
-		command: []string{"python3", "-m", "sglang.launch_server", "--model-path", "{{.Path}}", "--host", "{{.Host}}", "--port", "{{.Port}}",
+		command: []string{"python3", "-m", "sglang.launch_server", "--model-path", "{{.Path}}", "--host", "{{.Host}}",
+			"--port", "{{.Port}}",
 			"--served-model-name", "{{.Model}}", "--max-running-requests", "{{.Slots}}",
 			"{{if .Ctx}}--context-length{{end}}", "{{if .Ctx}}{{.Ctx}}{{end}}"},
 		tuning: strings.Fields(`--tp-size --pp-size --dp-size --ep-size --mem-fraction-static --dtype --kv-cache-dtype --quantization
 			--chunked-prefill-size --max-total-tokens --attention-backend --disable-cuda-graph --disable-radix-cache --is-embedding
 			--reasoning-parser --tool-call-parser --random-seed`),
-		parallel: strings.Fields("--tp-size --tp --tensor-parallel-size --pp-size --pipeline-parallel-size --dp-size --dp --data-parallel-size"),
+		parallel: strings.Fields("--tp-size --tp --tensor-parallel-size --pp-size --pipeline-parallel-size --dp-size --dp " +
+			"--data-parallel-size"),
 	},
 }
 

@@ -17,7 +17,8 @@ func TestPresetArgs(t *testing.T) {
 		{VLLM, "", "Qwen/Qwen3-8B", "", "--reasoning-parser qwen3"},
 		{VLLM, "", "Qwen/Qwen3-4B-Instruct-2507 qwen3-fast", "", ""},
 		{VLLM, "", "zai-org/GLM-4-9B-0414 glm-9b glm-5b glm4", "", ""},
-		{VLLM, "0,1", "openai/gpt-oss-20b", "--pipeline_parallel_size=2 --reasoning-parser own", "--pipeline_parallel_size=2 --reasoning-parser own"},
+		{VLLM, "0,1", "openai/gpt-oss-20b", "--pipeline_parallel_size=2 --reasoning-parser own",
+			"--pipeline_parallel_size=2 --reasoning-parser own"},
 		{LlamaServer, "0,1", "GLM-4.7-Flash.gguf", "--threads=2 --override-kv a=int:1", "--threads 2 --override-kv a=int:1"},
 		{LlamaServer, NoGPU, "", "", "--device none"},
 	} {

@@ -87,8 +87,8 @@ const (
 	alternativesPhrase = "any of the following"
 	choicePrefix       = "one of "
 
-	// choiceInstruction replaces choicePrefix for a field. Small models classify better with it, and
-	// with choices that are not quoted. Measure the accuracy before you change either.
+	// choiceInstruction replaces choicePrefix for a field. Small models classify better with it,
+	// and with choices that are not quoted. Measure the accuracy before you change either.
 	choiceInstruction = "choose the one that fits best from "
 )
 
@@ -307,7 +307,8 @@ func numberLimits(s *object) string {
 	if r := rangePhrase(s, "minimum", "maximum"); r != "" {
 		limits = append(limits, r)
 	}
-	for _, limit := range [][2]string{{"exclusiveMinimum", "more than"}, {"exclusiveMaximum", "less than"}, {"multipleOf", "a multiple of"}} {
+	for _, limit := range [][2]string{{"exclusiveMinimum", "more than"}, {"exclusiveMaximum", "less than"},
+		{"multipleOf", "a multiple of"}} {
 		if n, ok := s.values[limit[0]].(json.Number); ok {
 			limits = append(limits, limit[1]+" "+n.String())
 		}

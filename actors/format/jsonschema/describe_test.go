@@ -32,7 +32,8 @@ Answer only with a JSON object. The fields are:
 - lines: a list (length at least 1) in which each item is an object.
   - price: a number (more than 0).
 - payer: choose the one that fits best from firm, person or null. Who pays.`},
-		"alternatives": {`{"oneOf":[{"properties":{"cat":{"const":true}},"required":["cat"]},{"const":"none","description":"No animal."}]}`, `
+		"alternatives": {`{"oneOf":[{"properties":{"cat":{"const":true}},"required":["cat"]},` +
+			`{"const":"none","description":"No animal."}]}`, `
 Answer only with JSON: any of the following.
 - an object.
   - cat: exactly true.
@@ -41,7 +42,8 @@ Answer only with JSON: any of the following.
 Answer only with a JSON object. The fields are:
 - next (optional): a value with the same structure as the one that contains it.
 - fields with any name: a whole number.`},
-		"a list at the root":       {`{"type":"array","items":{"type":"string"}}`, "Answer only with JSON: a list in which each item is text."},
+		"a list at the root": {`{"type":"array","items":{"type":"string"}}`,
+			"Answer only with JSON: a list in which each item is text."},
 		"choices that need quotes": {`{"enum":["yes","null"]}`, `Answer only with JSON: one of "yes", "null".`},
 		"any value":                {`true`, "Answer only with JSON."},
 	} {

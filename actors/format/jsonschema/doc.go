@@ -8,6 +8,6 @@
 // some hundred bytes took a node with it. So this package walks, and the library, which knows the keywords, sees one value at a time. What is met twice is
 // looked at once, so that schemas of expressions and trees, which branch like that, are still checked in no time.
 //
-// The package also reads a schema for requests: Describe tells it to a model, and StrictHolds checks
-// the rules of OpenAI's strict mode.
+// The package also reads a schema for requests: Describe tells it to a model, and StrictHolds
+// checks the rules of OpenAI's strict mode.
 package jsonschema

@@ -19,9 +19,9 @@ var (
 	strictFormats = []string{"date", "time", "date-time", "duration", "email", "hostname", "ipv4", "ipv6", "uuid"}
 )
 
-// StrictHolds reports whether a JSON schema follows the rules of OpenAI's strict mode. The root is an
-// object, every object requires all its properties and forbids others, every value has a type, and
-// only some keywords occur. Engines refuse "strict": true for any other schema.
+// StrictHolds reports whether a JSON schema follows the rules of OpenAI's strict mode. The root is
+// an object, every object requires all its properties and forbids others, every value has a type,
+// and only some keywords occur. Engines refuse "strict": true for any other schema.
 func StrictHolds(text []byte) bool {
 	root := parseObject(text)
 	if root == nil || root.text("type") != "object" || root.has("anyOf") {

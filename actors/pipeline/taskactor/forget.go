@@ -42,7 +42,8 @@ const countDeleted = countTasks + "deleted"
 
 // unindexed deletes the rows that a final task has.
 func unindexed(r *task.Record, id string) []persistence.Index {
-	rows := append(index(id, task.Record{State: task.Running}, *r), persistence.Index{Name: indexOf(IndexAll, id), Key: entity.NewestKey(r.CreatedAt, id)})
+	rows := append(index(id, task.Record{State: task.Running}, *r),
+		persistence.Index{Name: indexOf(IndexAll, id), Key: entity.NewestKey(r.CreatedAt, id)})
 	kept := rows[:0]
 	for _, row := range rows {
 		if row.Name != IndexRunning { // it left that one when it ended

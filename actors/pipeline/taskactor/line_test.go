@@ -106,7 +106,8 @@ func TestLinesOfEveryEnd(t *testing.T) {
 		{"steps", &task.Spec{Prompt: "p", Steps: task.Texts("s")}, []task.Fact{claimed, {Event: task.StepDone, Answer: &task.Answer{Text: "one", FinishReason: "stop", Model: "g", PromptTokens: 1, OutputTokens: 2}},
 			claimed, {Event: task.Answered, Answer: &task.Answer{Text: "two", FinishReason: "length", PromptTokens: 3, OutputTokens: 4}}},
 			ok + `{"object":"task","task_id":"a","text":"two","answers":[{"text":"one","finish_reason":"stop","model":"g","usage":{"prompt_tokens":1,"completion_tokens":2,"total_tokens":3}},` +
-				`{"text":"two","finish_reason":"length","model":"","usage":{"prompt_tokens":3,"completion_tokens":4,"total_tokens":7}}]}},"error":null}`, LineRow{Incomplete: true, PromptTokens: 4, OutputTokens: 6}},
+				`{"text":"two","finish_reason":"length","model":"","usage":{"prompt_tokens":3,"completion_tokens":4,` +
+				`"total_tokens":7}}]}},"error":null}`, LineRow{Incomplete: true, PromptTokens: 4, OutputTokens: 6}},
 		{"the engine refused", ask, []task.Fact{claimed, {Event: task.Refused, Error: &task.Failure{Kind: "invalid", Status: 422, Body: request(`{"error": {}}`)}}},
 			head + `{"status_code":422,"request_id":"req_ca978112ca1bbdcafac231b39a23dc4d","body":{"error":{}}},"error":null}`, LineRow{Failed: true}},
 		{"no answer", ask, []task.Fact{claimed, {Event: task.Refused, Error: &task.Failure{Kind: "malformed", Message: "broken\n\xff"}}},

@@ -28,9 +28,12 @@ func full(t testing.TB) task.Record {
 	spec := &task.Spec{ID: "t", Prompt: "say <\"x\">", System: "s", Steps: append(task.Texts("and", "then"), everyStep()), Repair: new(3), Model: "m", MaxTokens: 9, Temperature: &half, TopP: &half, Seed: &seed,
 		Stop: []string{"."}, Format: json.RawMessage(`{"type":"json_object"}`), DataURL: "http://d", CallbackURL: "http://c", Priority: &prio,
 		Timeout: task.Duration(time.Minute), Deadline: &at, NotBefore: &at, Retry: &task.Retry{Attempts: 3, BackoffMin: task.Duration(time.Second), BackoffMax: task.Duration(time.Minute)},
-		Metadata: map[string]string{"k": "v"}, RetryOf: "t0", Endpoint: task.EndpointEmbeddings, Request: json.RawMessage(`{"model":"<m>"}`),
+		Metadata: map[string]string{"k": "v"}, RetryOf: "t0", Endpoint: task.EndpointEmbeddings,
+		Request:         json.RawMessage(`{"model":"<m>"}`),
 		ReasoningEffort: "low", Params: map[string]json.RawMessage{"user": json.RawMessage(`"<u>"`)}}
-	answer := task.Answer{Text: "a", Reasoning: "<r>", Status: 200, Body: json.RawMessage(`{"x":"<&>"}`), FinishReason: "stop", Model: "m", PromptTokens: 1, OutputTokens: 2, StartedAt: at, EndedAt: at.Add(time.Second), DataSHA256: "aa", DataBytes: 4, Part: &task.Part{Level: 1, Index: 2, Of: 3}}
+	answer := task.Answer{Text: "a", Reasoning: "<r>", Status: 200, Body: json.RawMessage(`{"x":"<&>"}`), FinishReason: "stop", Model: "m",
+		PromptTokens: 1, OutputTokens: 2, StartedAt: at, EndedAt: at.Add(time.Second), DataSHA256: "aa", DataBytes: 4,
+		Part: &task.Part{Level: 1, Index: 2, Of: 3}}
 	failure := &task.Failure{Kind: "timeout", Message: "m", Remedy: "r", Status: 429, Body: json.RawMessage(`{"e":1}`), Answer: "{", PromptTokens: 4, OutputTokens: 5}
 	r := task.Record{State: task.Running, Version: 9, Spec: spec, Model: "m", Trace: traceparent, TraceState: "a=1", Baggage: "b=2", Line: &task.Line{Batch: "b", Number: 7, CustomID: "c", Model: "m"}, CreatedAt: at, UpdatedAt: at, Attempt: 4, Tries: 2, Moves: 1, Refusals: 2, Bounded: 1, Crashes: 1, Keeps: true, Epoch: 6, Boot: "boot", Lease: at, NotBefore: at, AtOnce: true, Fair: true, Dated: true,
 		Answers: []task.Answer{answer}, Lost: task.Tokens{Prompt: 3, Output: 4}, Error: failure, EndedAt: at, Repairs: 1, Repair: &task.Repair{Text: "<a>", Error: "e"}, Callback: task.CallbackWaiting, CallbackTries: 2, CallbackNext: at, CallbackReason: failure, Kept: 8, RetriedAs: "t2",
@@ -150,7 +153,8 @@ func TestAllMessagesAreRegistered(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "task.go", nil, 0)
 	require.NoError(t, err)
 	known := map[string]bool{}
-	for _, v := range []any{&task.Submit{}, &Claim{}, &task.Done{}, &task.Lost{}, &task.Return{}, &task.Cancel{}, &task.Called{}, &task.Forget{}, &task.TriedAgain{},
+	for _, v := range []any{&task.Submit{}, &Claim{}, &task.Done{}, &task.Lost{}, &task.Return{}, &task.Cancel{},
+		&task.Called{}, &task.Forget{}, &task.TriedAgain{},
 		&task.Renew{}} {
 		_, _, err := types.Encode(v)
 		require.NoError(t, err)

@@ -33,7 +33,8 @@ const (
 	addedBytesMax = 64 << 10
 	turnBytesMax  = 256
 	growthMax     = 4
-	// renderingsMax is how many requests render at once. Each may use all the memory that jinja allows.
+	// renderingsMax is how many requests render at once. Each may use all the memory that jinja
+	// allows.
 	renderingsMax = 2
 )
 

@@ -92,7 +92,8 @@ func TestUsersOpenNoTurn(t *testing.T) {
 	}
 	got, err := template.Encode([]Message{{"user", "a  b other"}}, Options{})
 	require.NoError(t, err)
-	require.Equal(t, "{<s>}{<|user|>}a{  }b {other}{<|end|>}{<|assistant|>}{<think>}{</think>}", v.spell(got.Tokens), "other tokens are text")
+	require.Equal(t, "{<s>}{<|user|>}a{  }b {other}{<|end|>}{<|assistant|>}{<think>}{</think>}", v.spell(got.Tokens),
+		"other tokens are text")
 	require.Equal(t, "{<s>}", v.spell(template.Begin()))
 	require.Equal(t, "{<s>}</s>", v.spell(template.Document("</s>")))
 }

@@ -15,7 +15,8 @@ type Options struct {
 // Prompt is an encoded conversation.
 type Prompt struct {
 	Tokens []int32
-	// Markers surround the thinking with which the output may begin. They are empty for a model that cannot think.
+	// Markers surround the thinking with which the output may begin. They are empty for a model
+	// that cannot think.
 	Markers Markers
 	// Begun is true if the prompt ends with Markers.Begin.
 	Begun bool
@@ -43,7 +44,8 @@ var knownMarkers = []Markers{
 	{Begin: "<|START_THINKING|>", End: "<|END_THINKING|>"},
 }
 
-// markersOf returns the markers of a model, or none if nothing in its file suggests that it can think.
+// markersOf returns the markers of a model, or none if nothing in its file suggests that it can
+// think.
 func markersOf(from Source) Markers {
 	i := slices.IndexFunc(knownMarkers, func(m Markers) bool {
 		return strings.Contains(from.Template, m.Begin) || strings.Contains(from.Template, m.End) ||

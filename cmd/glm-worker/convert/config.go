@@ -11,7 +11,8 @@ import (
 	ollama "github.com/ollama/ollama/convert"
 )
 
-// vocabularyMax bounds the tokens that Ollama's code adds as padding. Public models have up to 262,144.
+// vocabularyMax bounds the tokens that Ollama's code adds as padding. Public models have up to
+// 262,144.
 const vocabularyMax = 1 << 21
 
 // family describes how the models of one architecture are converted.
@@ -50,7 +51,8 @@ type config struct {
 	family family
 }
 
-// readConfig validates config.json, and replaces it in files with the form that Ollama's code reads.
+// readConfig validates config.json, and replaces it in files with the form that Ollama's code
+// reads.
 func readConfig(files fstest.MapFS) (config, error) {
 	var c config
 	var all map[string]any

@@ -160,7 +160,8 @@ func decodeJSON(files fstest.MapFS, name string, v any) error {
 	return nil
 }
 
-// recoverAsError is deferred around Ollama's code, which panics on settings that it does not expect.
+// recoverAsError is deferred around Ollama's code, which panics on settings that it does not
+// expect.
 func recoverAsError(err *error) {
 	if p := recover(); p != nil {
 		*err = damaged("the files of the model do not fit together: %s", fmt.Sprint(p))

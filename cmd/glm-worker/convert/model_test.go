@@ -85,7 +85,8 @@ func TestEmbeddingSettings(t *testing.T) {
 	m, err := Open(bertFolder().write(t))
 	require.NoError(t, err)
 	require.True(t, m.Embeds())
-	require.Subset(t, m.metadata, object{"bert.pooling_type": poolCLS, "bert.normalize_embeddings": true, "bert.context_length": uint32(100),
+	require.Subset(t, m.metadata, object{"bert.pooling_type": poolCLS, "bert.normalize_embeddings": true,
+		"bert.context_length":         uint32(100),
 		"tokenizer.ggml.bos_token_id": uint32(1), "tokenizer.ggml.add_bos_token": true})
 }
 

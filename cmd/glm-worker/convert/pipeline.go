@@ -16,7 +16,8 @@ const (
 	poolCLS  uint32 = 2
 )
 
-// pipeline is what Sentence Transformers does around an embedding model. It is zero for a chat model.
+// pipeline is what Sentence Transformers does around an embedding model. It is zero for a chat
+// model.
 type pipeline struct {
 	pooling   uint32
 	normalize bool

@@ -23,8 +23,8 @@ const (
 	chunkValues = 1 << 18 // values that are converted at once; a multiple of blockValues
 )
 
-// tensor is a tensor of a safetensors file. It implements ollama.Tensor. Ollama's own implementation
-// cannot quantise, and keeps three copies of a whole tensor in memory.
+// tensor is a tensor of a safetensors file. It implements ollama.Tensor. Ollama's own
+// implementation cannot quantise, and keeps three copies of a whole tensor in memory.
 type tensor struct {
 	name   string
 	shape  []uint64 // the outermost dimension first
@@ -91,7 +91,8 @@ func (t *tensor) WriteTo(w io.Writer) (written int64, err error) {
 // span is a range of the values of a tensor.
 type span struct{ first, count int64 }
 
-// spans returns the values in the order in which they are written. No span is longer than the first.
+// spans returns the values in the order in which they are written. No span is longer than the
+// first.
 func (t *tensor) spans() (spans []span, err error) {
 	total := t.values()
 	if t.repack == nil {

@@ -116,7 +116,8 @@ func (t *tokenizer) correctVocabulary(v *ollama.Tokenizer) error {
 		}
 	}
 	for _, added := range t.Added {
-		// SentencePiece files lack the added tokens. Any other difference means that ids are missing.
+		// SentencePiece files lack the added tokens. Any other difference means that ids are
+		// missing.
 		if added.ID < 0 || added.ID >= len(v.Tokens) || v.Model == "gpt2" && v.Tokens[added.ID] != added.Content {
 			return damaged("the token %q of tokenizer.json has the id %d, which does not fit the vocabulary", added.Content, added.ID)
 		}

@@ -1,7 +1,7 @@
 // Package cores decides how many threads a worker should compute with on a shared machine.
 //
 //	processor time of this process ─┐
-//	                                ├─► available cores ─► smoothed ─► threadsFor ─► Monitor.Threads
+//	                                ├─► available cores ─► smoothed ─► threadsFor ─► Threads
 //	idle time of its cores ─────────┘
 //
 // The threads of llama.cpp wait for each other in a busy loop, hundreds of times for each token. If

@@ -26,9 +26,11 @@ type Backend interface {
 	Embed(texts [][]int32) ([][]float32, error)
 	// SetThreads sets the number of threads for later calls of Decode and Embed.
 	SetThreads(n int)
-	// Operations counts the finished operations of the model, also during a call. Any goroutine may call it.
+	// Operations counts the finished operations of the model, also during a call. Any goroutine may
+	// call it.
 	Operations() uint64
-	// Abort makes the running call of Decode or Embed and all later ones fail soon. Any goroutine may call it.
+	// Abort makes the running call of Decode or Embed and all later ones fail soon. Any goroutine
+	// may call it.
 	Abort()
 }
 

@@ -8,11 +8,11 @@
 // Each round every running answer gets one token and the rest of the batch is filled with pieces of new prompts, oldest
 // first. So a long prompt delays nobody for more than a round, and a free slot is taken in the next one.
 //
-// Texts to embed share steps of their own, one before each round (embed.go). The limit of a step follows the measured
-// speed, and progress.go tells a slow step from one that never ends.
+// Texts to embed share steps of their own, one before each round (embed.go). The limit of a step
+// follows the measured speed, and progress.go tells a slow step from one that never ends.
 //
-// Deciding is pure: plan.go chooses the batch, package sample picks, thinking.go separates the thinking from the answer,
-// and text.go turns tokens into text. The one goroutine
+// Deciding is pure: plan.go chooses the batch, package sample picks, thinking.go separates the
+// thinking from the answer, and text.go turns tokens into text. The one goroutine
 // that carries it out (loop.go) is locked to its thread and alone touches the Backend, which is llama.cpp or, in tests,
 // a fake. It never waits for a caller: a Stream holds the whole answer, whose length is bounded.
 //

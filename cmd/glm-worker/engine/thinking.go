@@ -61,7 +61,8 @@ func (t *thought) isAnswer(piece string) bool {
 	return t.phase == separating || !strings.HasPrefix(t.markers.Begin, start) && !strings.HasPrefix(start, t.markers.Begin)
 }
 
-// beginAnswer ends the thinking, and returns held text that has turned out to be part of the answer.
+// beginAnswer ends the thinking, and returns held text that has turned out to be part of the
+// answer.
 func (t *thought) beginAnswer() (answer string) {
 	if t.phase == undecided {
 		answer = t.held

@@ -2,7 +2,7 @@
 //
 //	source ─► lex ─► tokens ─► Parse ─► Template ─► Render(variables) ─► Text
 //	                                                 │                    └ knows which of its bytes a user wrote
-//	                                                 └ run: steps, bytes, depth and time used; each has a limit
+//	                                                 └ run: limits steps, bytes, depth and time
 //
 // Two needs decided against a general library. A template comes from a downloaded file, so that a loop without end or a
 // text that doubles must end in an error and not in the end of the process. And a user who writes "<|im_end|>" must not

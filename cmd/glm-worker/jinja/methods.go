@@ -122,7 +122,8 @@ var textMethods = map[string]func(r *run, t Text, a args) any{
 	"upper": func(r *run, t Text, _ args) any { return r.changed(t, strings.ToUpper(t.s)) },
 }
 
-// textMethod calls a method of a string. All but two methods search the string for their first argument.
+// textMethod calls a method of a string. All but two methods search the string for their first
+// argument.
 func (r *run) textMethod(name string, t Text, a args) any {
 	if what, ok := a.get(0, "old", a.get(0, "sep", a.get(0, "chars", nil))).(Text); ok && name != "format" && name != "join" {
 		checkSearch(t.s, what.s)

@@ -3,7 +3,8 @@
 //	gguf.Check ─► Load ─► Model ─┬─► Vocab      pieces, end and banned tokens, copied once to Go
 //	                             ├─► Tokenize   any goroutine
 //	                             ├─► NewGrammar any goroutine ─► Matcher  one owner at a time
-//	                             └─► NewContext ─► Context: Decode, Logits, Drop, Embed   one goroutine only
+//	                             └─► NewContext ─► Context: Decode, Logits, Drop, Embed
+//	                                               one goroutine only
 //
 // It decides nothing: what to decode next is package engine, what to say is package chat, what a grammar should be is
 // package grammar. It compiles against two packages of github.com/ollama/ollama v0.17.4, the lowest ones: the others

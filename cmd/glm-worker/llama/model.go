@@ -109,7 +109,8 @@ func (m *Model) newWordPiece() *wordpiece.Tokenizer {
 // Embedding reports whether the model returns only vectors and writes no text.
 func (m *Model) Embedding() bool { return m.embedding }
 
-// Encoder reports whether the model reads a whole text at once. It cannot read more tokens than ContextTrained.
+// Encoder reports whether the model reads a whole text at once. It cannot read more tokens than
+// ContextTrained.
 func (m *Model) Encoder() bool { return m.encoder }
 
 // Affixes returns the special tokens that the model expects before and after a text.
@@ -235,7 +236,8 @@ func (m *Model) Tokenize(text string) []int32 {
 	return m.tokenize(text, false)
 }
 
-// tokenize calls the tokenizer of llama.cpp, which adds the model's special tokens around the text if asked to.
+// tokenize calls the tokenizer of llama.cpp, which adds the model's special tokens around the text
+// if asked to.
 func (m *Model) tokenize(text string, affixes bool) []int32 {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	if text == "" || len(text) > math.MaxInt32/2 {

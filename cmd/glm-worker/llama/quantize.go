@@ -17,7 +17,8 @@ var Quantizations = map[string]int{
 	"Q4_K_S": 14, "Q4_K_M": 15, "Q5_K_S": 16, "Q5_K_M": 17, "Q6_K": 18,
 }
 
-// Quantize writes the F16 model at the path from to the path to. fileType is a value of Quantizations.
+// Quantize writes the F16 model at the path from to the path to. fileType is a value of
+// Quantizations.
 func Quantize(from, to string, fileType int) error {
 	start()
 	in, out := C.CString(from), C.CString(to)

@@ -10,7 +10,8 @@ from jobs import PHRASINGS, WORDINGS
 
 PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "instructions.txt")
 
-# The instructions of the unit job are general, such as "What is {x}?", so its data must look like a conversion.
+# The instructions of the unit job are general, such as "What is {x}?", so its data must look like a
+# conversion.
 CONVERSION = r'"?[0-9.]+ [^\n]{1,30} (?:to|in|->) [^\n]{1,30}'
 
 

@@ -92,8 +92,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // action answers one request. It may have begun to write when it returns an error only if it reports it itself.
 type action func(m *Model, w http.ResponseWriter, r *http.Request) error
 
-// generating refuses an API that writes text if the model is one for embeddings. The node recognizes
-// the words "does not support the … API", and then tries another engine.
+// generating refuses an API that writes text if the model is one for embeddings. The node
+// recognizes the words "does not support the … API", and then tries another engine.
 func generating(api string, act action) action {
 	return func(m *Model, w http.ResponseWriter, r *http.Request) error {
 		if m.Chat == nil {

@@ -1,6 +1,7 @@
 package sample
 
-// Penalties lower the scores of tokens that have occurred, as vLLM does. The zero value changes nothing.
+// Penalties lower the scores of tokens that have occurred, as vLLM does. The zero value changes
+// nothing.
 type Penalties struct {
 	Presence   float64 // subtracted for a token that is in the output
 	Frequency  float64 // subtracted for each time that a token is in the output

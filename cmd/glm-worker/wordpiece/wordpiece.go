@@ -26,7 +26,8 @@ type Tokenizer struct {
 }
 
 // New makes a tokenizer from the tokens of a GGUF file, in which "▁" marks the start of a word.
-// The file does not say whether the model reads capitals, but only such a model has tokens for them.
+// The file does not say whether the model reads capitals, but only such a model has tokens for
+// them.
 func New(tokens []string, unknown int32) *Tokenizer {
 	t := &Tokenizer{first: map[string]int32{}, later: map[string]int32{}, unknown: unknown}
 	for id, token := range tokens {
@@ -71,7 +72,8 @@ func (t *Tokenizer) normalize(text string) string {
 	return b.String()
 }
 
-// appendWord appends the longest pieces that make up a word, or the unknown token if there are none.
+// appendWord appends the longest pieces that make up a word, or the unknown token if there are
+// none.
 func (t *Tokenizer) appendWord(tokens []int32, word string) []int32 {
 	if utf8.RuneCountInString(word) > wordRunesMax {
 		return append(tokens, t.unknown)

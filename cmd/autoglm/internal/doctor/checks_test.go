@@ -51,14 +51,15 @@ func TestSettings(t *testing.T) {
 	roomy := machine{Memory: 8 << 30, Processors: 4, OpenFiles: 65536}
 	wrong := errors.Join(fault.New(fault.Invalid, "config", "task.attempts", "is 0").WithRemedy("use 1 to 100"), fault.New(fault.Invalid, "config", "shards", "is -1").WithRemedy("use 1 to 1024"))
 	judge(t, map[string]verdict{
-		"fit":              {checkSettings(settings(same), nil, nil, roomy), []string{"ok valid"}},
-		"unknown machine":  {checkSettings(settings(same), nil, nil, machine{}), []string{"ok valid"}},
-		"two wrong":        {checkSettings(settings(same), nil, wrong, roomy), []string{"problem task.attempts is 0 → use 1 to 100", "problem shards is -1 → use 1 to 1024"}},
-		"no file":          {checkSettings(nil, nil, fault.New(fault.NotFound, "config", "x.yaml", "file does not exist").WithRemedy("create one"), roomy), []string{"problem x.yaml: file does not exist → create one"}},
-		"a slip":           {checkSettings(settings(same), []string{"AUTOGLM_DATADIR"}, nil, roomy), []string{"warning the environment variable AUTOGLM_DATADIR → AUTOGLM_DATA_DIR"}},
-		"no setting":       {checkSettings(settings(same), []string{"AUTOGLM_QWERTZUIOP"}, nil, roomy), []string{"warning the environment variable AUTOGLM_QWERTZUIOP → unset"}},
-		"memory_limit":     {checkSettings(settings(func(c *node.Config) { c.MemoryLimit = 2 << 30 }), nil, nil, machine{Memory: 2 << 30}), []string{"warning memory_limit is 2GiB, but the node can use only 2 GiB → at most 1536MiB"}},
-		"a container":      {checkSettings(settings(func(c *node.Config) { c.Model.Workers = 64 }), nil, nil, roomy), []string{"warning the embedded engines use 64 threads, but the node can use only 4 processors → so that the node plans"}},
+		"fit":             {checkSettings(settings(same), nil, nil, roomy), []string{"ok valid"}},
+		"unknown machine": {checkSettings(settings(same), nil, nil, machine{}), []string{"ok valid"}},
+		"two wrong":       {checkSettings(settings(same), nil, wrong, roomy), []string{"problem task.attempts is 0 → use 1 to 100", "problem shards is -1 → use 1 to 1024"}},
+		"no file":         {checkSettings(nil, nil, fault.New(fault.NotFound, "config", "x.yaml", "file does not exist").WithRemedy("create one"), roomy), []string{"problem x.yaml: file does not exist → create one"}},
+		"a slip":          {checkSettings(settings(same), []string{"AUTOGLM_DATADIR"}, nil, roomy), []string{"warning the environment variable AUTOGLM_DATADIR → AUTOGLM_DATA_DIR"}},
+		"no setting":      {checkSettings(settings(same), []string{"AUTOGLM_QWERTZUIOP"}, nil, roomy), []string{"warning the environment variable AUTOGLM_QWERTZUIOP → unset"}},
+		"memory_limit":    {checkSettings(settings(func(c *node.Config) { c.MemoryLimit = 2 << 30 }), nil, nil, machine{Memory: 2 << 30}), []string{"warning memory_limit is 2GiB, but the node can use only 2 GiB → at most 1536MiB"}},
+		"a container": {checkSettings(settings(func(c *node.Config) { c.Model.Workers = 64 }), nil, nil, roomy),
+			[]string{"warning the embedded engines use 64 threads, but the node can use only 4 processors → so that the node plans"}},
 		"another engine":   {checkSettings(settings(func(c *node.Config) { c.Model.Workers, c.Engines[0].URL = 64, "http://gpu" }), nil, nil, roomy), []string{"ok valid"}},
 		"few files":        {checkSettings(settings(same), nil, nil, machine{OpenFiles: 1024}), []string{"warning the node can open only 1024 files → LimitNOFILE"}},
 		"nodes that agree": {checkAgreement(&wire.Cluster{}), nil},
@@ -76,14 +77,18 @@ func TestPlansAndGPUs(t *testing.T) {
 	missing := fault.New(fault.NotFound, "gpu", "", "llama-server is not installed").WithRemedy("install it")
 	t.Setenv(hub.CacheEnv, t.TempDir())
 	judge(t, map[string]verdict{
-		"a plan":     {[]Finding{checkPlan("e", plan, nil)}, []string{"ok engine e: 1 worker with 2 threads, 2 slots of 4096 tokens, about 2.0 GB"}},
+		"a plan": {[]Finding{checkPlan("e", plan, nil)},
+			[]string{"ok engine e: 1 worker with 2 threads, 2 slots of 4096 tokens, about 2.0 GB"}},
 		"too little": {[]Finding{checkPlan("e", short, nil)}, []string{"warning engine e: the model needs 28.0 GB → reduce workers"}},
 		"not pulled": {planFindings(t.Context(), settings(func(c *node.Config) { c.Model.Path = "owner/repo" })),
 			[]string{"warning engine embedded: the model owner/repo has not been pulled → autoglm model pull owner/repo"}},
-		"shipped":     {planFindings(t.Context(), settings(func(*node.Config) {})), nil},
-		"unused GPU":  {checkGPU("e", "AMD", false, false, missing), []string{"warning engine e does not use the GPU (AMD): llama-server is not → install it"}},
-		"gpu: none":   {checkGPU("e", "AMD", true, false, nil), []string{"ok engine e does not use the GPU (AMD), because it has gpu: none"}},
-		"tiny model":  {checkGPU("e", "AMD", false, true, nil), []string{"ok engine e does not use the GPU (AMD), because its model is too small"}},
+		"shipped": {planFindings(t.Context(), settings(func(*node.Config) {})), nil},
+		"unused GPU": {checkGPU("e", "AMD", false, false, missing),
+			[]string{"warning engine e does not use the GPU (AMD): llama-server is not → install it"}},
+		"gpu: none": {checkGPU("e", "AMD", true, false, nil),
+			[]string{"ok engine e does not use the GPU (AMD), because it has gpu: none"}},
+		"tiny model": {checkGPU("e", "AMD", false, true, nil),
+			[]string{"ok engine e does not use the GPU (AMD), because its model is too small"}},
 		"GPU is used": {checkGPU("e", "AMD", false, false, nil), nil},
 	})
 }
@@ -178,7 +183,8 @@ func TestCertificates(t *testing.T) {
 
 func TestEngines(t *testing.T) {
 	refuses := func(status, keyEnv string) []Finding {
-		return checkEngines([]probedEngine{{Name: "gpu:1", KeyEnv: keyEnv, Err: fault.New(fault.Refused, "infer.http", "gpu:1", "the engine answered %s: no", status)}})
+		return checkEngines([]probedEngine{{Name: "gpu:1", KeyEnv: keyEnv,
+			Err: fault.New(fault.Refused, "infer.http", "gpu:1", "the engine answered %s: no", status)}})
 	}
 	nodes := func(es ...wire.Engine) []Finding {
 		return checkEnginesOf(&wire.Cluster{Members: []wire.Node{{Name: "a", Engines: append(es, wire.Engine{Name: "tools-http", Healthy: true})}}})
@@ -193,9 +199,11 @@ func TestEngines(t *testing.T) {
 		"404":             {refuses("404", ""), []string{"problem engine gpu:1 → /v1"}},
 		"429":             {refuses("429", ""), []string{"problem engine gpu:1 → quota"}},
 		"500":             {refuses("500", ""), []string{"problem engine gpu:1 → start the engine"}},
-		"no list, but configured": {checkEngines([]probedEngine{{Name: "x", Models: []string{"m"}, Err: errors.New("the engine answered 404: no")}}),
+		"no list, but configured": {checkEngines([]probedEngine{{Name: "x", Models: []string{"m"},
+			Err: errors.New("the engine answered 404: no")}}),
 			[]string{"ok usable: x"}},
-		"another model": {checkEngines([]probedEngine{{Name: "x", Models: []string{"m", "n"}, Listed: []string{"n", "o"}}}), []string{"warning engine x does not list the configured model m → n, o"}},
+		"another model": {checkEngines([]probedEngine{{Name: "x", Models: []string{"m", "n"}, Listed: []string{"n", "o"}}}),
+			[]string{"warning engine x does not list the configured model m → n, o"}},
 
 		"nodes without":  {nodes(), []string{"problem no node has an engine → autoglm model load"}},
 		"healthy":        {nodes(good), []string{"ok healthy: 1 engine"}},

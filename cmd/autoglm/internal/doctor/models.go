@@ -34,7 +34,8 @@ func planFindings(ctx context.Context, c *node.Config) (found []Finding) {
 				Meaning: "The node pulls it before it starts.", Fix: "run `autoglm model pull " + path + "`"})
 			continue
 		}
-		if _, missing := os.Stat(file); err == nil && (e.URL != node.EngineEmbedded || missing != nil) { // checkSettings reports a missing file
+		// checkSettings reports a missing file
+		if _, missing := os.Stat(file); err == nil && (e.URL != node.EngineEmbedded || missing != nil) {
 			continue
 		}
 		var p engines.Plan
@@ -77,8 +78,8 @@ func gpuFindings(ctx context.Context, c *node.Config) (found []Finding) {
 	return found
 }
 
-// checkGPU judges one embedded engine on a machine with a GPU. unusable is why llama-server cannot run
-// the engine's model.
+// checkGPU judges one embedded engine on a machine with a GPU. unusable is why llama-server cannot
+// run the engine's model.
 func checkGPU(name, gpu string, refused, tiny bool, unusable error) []Finding {
 	unused := fmt.Sprintf("engine %s does not use the GPU (%s)", name, gpu)
 	switch {

@@ -59,7 +59,8 @@ func checkMachine(c *node.Config, m machine) (found []Finding) {
 	}
 	if workers > m.Processors && m.Processors > 0 {
 		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("the embedded engines use %s, but the node can use only %s", plural(workers, "thread"), plural(m.Processors, "processor")),
-			Meaning: "The threads wait for each other, and answers become slower.", Fix: "remove the settings workers and threads, so that the node plans them"})
+			Meaning: "The threads wait for each other, and answers become slower.",
+			Fix:     "remove the settings workers and threads, so that the node plans them"})
 	}
 	if m.OpenFiles > 0 && m.OpenFiles < openFilesMin {
 		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("the node can open only %d files", m.OpenFiles), Meaning: "With many clients or much data, it refuses connections or stops.",

@@ -113,7 +113,8 @@ func (m *Model) Decode(batch []engine.Token) error {
 	return nil
 }
 
-// scripted makes the next token of the script likeliest. The prompt ends with <|assistant|> and a newline.
+// scripted makes the next token of the script likeliest. The prompt ends with <|assistant|> and a
+// newline.
 func (m *Model) scripted(tokens []int32) []float32 {
 	out, next := make([]float32, size), End
 	if at := len(tokens) - slices.Index(tokens, Assistant) - 2; at < len(m.Script) {

@@ -123,7 +123,8 @@ class Run:
                     self.warnings[key] = result["warning"]
             elif key in self._tasks:
                 self.failures[key] = reason
-        # An answer with a warning is asked again next time, because the user may have removed the cause.
+        # An answer with a warning is asked again next time, because the user may have removed the
+        # cause.
         self._store.keep({key: answer for key, answer in answers.items() if key not in self.warnings})
         self.answers.update((key, answer) for key, answer in answers.items() if key in self._tasks)
         return cursor

@@ -14,7 +14,13 @@ import { ended, nameOf, progressOf } from './batches.js';
 
 /** @typedef {import('./batches.js').Batch} Batch */
 /** @typedef {import('../lib/api.js').Problem} Problem */
-/** @typedef {{ task_id: string, custom_id?: string, state: string, answer?: string, warning?: string, response?: { body?: any }, error?: { kind: string, message: string }, cursor?: string, prompt?: string }} Result */
+/**
+ * @typedef {{
+ *   task_id: string, custom_id?: string, state: string, answer?: string, warning?: string,
+ *   response?: { body?: any }, error?: { kind: string, message: string }, cursor?: string,
+ *   prompt?: string,
+ * }} Result
+ */
 
 const pageSize = 50;
 const groupedMax = 1000; // failures that are grouped by reason
@@ -94,21 +100,26 @@ export class BatchView extends HTMLElement {
     /** @type {[string, any][]} */
     const pairs = [
       ['Progress', [...progressOf(b), c.failed ? `, ${count(c.failed)} failed` : '']],
-      ['Rate', !ended(b) && rate > 0 && `${rate < 1 ? `${compact(rate * 60)} rows/min` : `${compact(rate)} rows/s`}, about ${duration((c.total - done) / rate)} left`],
+      ['Rate', !ended(b) && rate > 0
+        && `${rate < 1 ? `${compact(rate * 60)} rows/min` : `${compact(rate)} rows/s`}, about ${duration((c.total - done) / rate)} left`],
       ['Tokens', u.input_tokens > 0 && `${count(u.input_tokens)} in, ${count(u.output_tokens)} out${!ended(b) && done ? `; about ${compact((u.input_tokens + u.output_tokens) * (c.total / done))} at the end` : ''}`],
       ['Cost', (u.cost ?? 0) > 0 && `${cost(u.cost ?? 0)}${!ended(b) && done ? `; about ${cost((u.cost ?? 0) * (c.total / done))} at the end` : ''}`],
       ['Created', when(b.created_at)], ['Ended', b.completed_at && when(b.completed_at)], ['Ends at the latest', !ended(b) && b.expires_at && when(b.expires_at)],
       ['Id', [b.id, copyButton(b.id, 'Copy the id')]], ['Retry of', b.retry_of && h('a', { href: to('batches', b.retry_of) }, b.retry_of)],
     ];
     fill(this.#title, heading([nameOf(b).replace(/^.*[\\/]/, ''), ' ', b.paused && !ended(b) ? state('paused') : state(b.status)], ...this.#buttons(b)));
-    fill(this.#problems, b.errors?.data.length && h('div', { class: 'notice bad' }, b.errors.data.slice(0, 10).map((e) => h('p', {}, `${e.line ? `Line ${e.line}: ` : ''}${e.message}`))),
+    fill(this.#problems, b.errors?.data.length && h('div', { class: 'notice bad' },
+      b.errors.data.slice(0, 10).map((e) => h('p', {}, `${e.line ? `Line ${e.line}: ` : ''}${e.message}`))),
       Boolean(b.warnings) && this.#warning(b.warnings ?? 0));
     fill(this.#facts, facts(pairs));
     fill(this.#downloads, done > 0 && ['Download: ', formats.map(([format, text]) => h('a', { class: 'button', href: address(`${at('batches', b.id)}/content`, { format }), download: '' }, text ?? '')),
       !ended(b) && h('span', { class: 'faint' }, 'with the answers so far')].flat());
   }
 
-  /** Says how many answers have a warning, and quotes one from the rows that are shown. @param {number} answers */
+  /**
+   * Says how many answers have a warning, and quotes one from the rows that are shown.
+   * @param {number} answers
+   */
   #warning(answers) {
     const example = this.#results.find((r) => r.warning)?.warning;
     return h('div', { class: 'notice' }, `Answers with a warning: ${count(answers)}.`, example && ` For example: ${example}`);

@@ -12,7 +12,18 @@ import { command, empty, loading, trouble } from '../parts/notice.js';
 import { BatchView } from './batch.js';
 import { NewBatch } from './new-batch.js';
 
-/** @typedef {{ id: string, status: string, paused?: boolean, endpoint: string, model?: string | null, input_file_id: string, created_at: number, in_progress_at?: number | null, completed_at?: number | null, expires_at?: number | null, request_counts: { total: number, completed: number, failed: number }, usage: { input_tokens: number, output_tokens: number, cost?: number }, metadata?: Record<string, string> | null, errors?: { data: { message: string, line?: number | null }[] } | null, retry_of?: string, priority?: number, warnings?: number, table?: object }} Batch */
+/**
+ * @typedef {{
+ *   id: string, status: string, paused?: boolean, endpoint: string, model?: string | null,
+ *   input_file_id: string, created_at: number, in_progress_at?: number | null,
+ *   completed_at?: number | null, expires_at?: number | null,
+ *   request_counts: { total: number, completed: number, failed: number },
+ *   usage: { input_tokens: number, output_tokens: number, cost?: number },
+ *   metadata?: Record<string, string> | null,
+ *   errors?: { data: { message: string, line?: number | null }[] } | null, retry_of?: string,
+ *   priority?: number, warnings?: number, table?: object,
+ * }} Batch
+ */
 
 const final = ['completed', 'failed', 'expired', 'cancelled'];
 

@@ -117,7 +117,8 @@ export class NewBatch extends HTMLElement {
       if (batch.errors?.data.length) throw new Error(batch.errors.data[0].message);
       const { lines: rows } = await lines(`${at('batches', batch.id)}/content`, { format: 'jsonl' }, sampleRows);
       const asked = table.questions.flatMap((q) => [...q.question.matchAll(/\{([^{}]+)\}/g)].map((m) => m[1] ?? ''));
-      const columns = [...new Set([...asked, ...table.questions.map((q) => q.column ?? ''), ...['errors', 'warnings'].filter((name) => rows.some((r) => r[name]))])];
+      const columns = [...new Set([...asked, ...table.questions.map((q) => q.column ?? ''),
+        ...['errors', 'warnings'].filter((name) => rows.some((r) => r[name]))])];
       const shown = dataTable({ label: 'Preview', key: (/** @type {{ n: number, row: Record<string, unknown> }} */ r) => String(r.n), columns: columns.map((name) => ({ title: name, cell: (r) => h('span', { title: text(r.row[name]) }, text(r.row[name])) })) });
       shown.rows = rows.map((row, n) => ({ n, row }));
       const u = batch.usage;

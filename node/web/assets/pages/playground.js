@@ -49,7 +49,8 @@ class Playground extends Page {
       while (this.isConnected && (task.state === 'pending' || task.state === 'running')) task = await get(at('tasks', id), { wait: '30s' });
       const took = (Date.parse(task.ended_at) - Date.parse(task.created_at)) / 1000;
       this.#out.replaceChildren(...(task.warning ? [h('div', { class: 'notice' }, task.warning)] : []),
-        task.state === 'completed' ? textView('Answer', task.answer ?? '', { render: true }) : trouble(new Error(task.error?.message ?? `The task was ${task.state}.`)),
+        task.state === 'completed' ? textView('Answer', task.answer ?? '', { render: true })
+          : trouble(new Error(task.error?.message ?? `The task was ${task.state}.`)),
         h('p', { class: 'faint' }, `${duration(took)}, ${count(task.usage.prompt_tokens)} tokens in, ${count(task.usage.completion_tokens)} out. `, link));
     } catch (err) {
       this.#out.replaceChildren(trouble(err));
