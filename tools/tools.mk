@@ -27,9 +27,14 @@ bin/golangci-lint-$(GOLANGCI):
 	@GOBIN=$(CURDIR)/bin go install -p $(or $(JOBS),2) github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI) && mv bin/golangci-lint $@
 
 # golangci-lint's --new-from-rev would need the history, which a checkout may lack: tools/lint knows the findings of that commit.
-.PHONY: lint lint-web
-lint: bin/golangci-lint-$(GOLANGCI) lint-web ## linters, on what changed since commit 0d7d581, and on the dashboard
+.PHONY: lint lint-web lint-width
+lint: bin/golangci-lint-$(GOLANGCI) lint-web lint-width ## linters, on what changed since commit 0d7d581, and on the dashboard
 	@$< run --issues-exit-code 0 --output.json.path stdout ./actors/... ./cluster/... ./node/... ./persistence/... ./cmd/autoglm/... | go -C tools run ./lint $(CURDIR)/tools/lint/0d7d581.txt
+
+# Lines that commit f3a007b already had are exempt: tools/width/f3a007b.txt has their hashes.
+lint-width: ## new and changed lines: comments have at most 100 columns, code 140
+	@go -C tools test ./lint ./width ./changed
+	@go -C tools run ./width $(CURDIR) $(CURDIR)/tools/width/f3a007b.txt
 
 # The dashboard has no build step: npm only has its type checker, its linter, and the driver of its browser tests.
 WEB := node/web
