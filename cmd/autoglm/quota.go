@@ -16,7 +16,8 @@ func newQuota(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "quota", Short: "Manage the quotas of tenants",
 		Long: "A quota limits a tenant in the whole cluster: tasks that run at once, tokens per minute, submitted tasks per minute, waiting tasks and stored\n" +
-			"bytes. It also sets the tenant's weight for fair sharing. Tasks over the limit wait, or are refused with status 429. More: docs/scheduling.md.",
+			"bytes. It also sets the tenant's weight for fair sharing. Tasks over the limit wait, " +
+			"or are refused with status 429. More: docs/quotas.md.",
 	}
 	cli.Group(cmd)
 	cmd.AddCommand(newQuotaApply(app), newQuotaList(app), newQuotaDelete(app))

@@ -16,7 +16,7 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// receiverScript is a server in Python that acknowledges what the example in docs/usage.md verifies.
+// receiverScript is a server in Python that acknowledges what the example in docs/callbacks.md verifies.
 const receiverScript = `
 import http.server
 
@@ -48,9 +48,9 @@ func TestTheExampleVerifies(t *testing.T) {
 		}
 		t.Skip(missing)
 	}
-	usage, err := os.ReadFile("../../../docs/usage.md")
+	page, err := os.ReadFile("../../../docs/callbacks.md")
 	require.NoError(t, err)
-	before, after, there := strings.Cut(string(usage), "def verify(")
+	before, after, there := strings.Cut(string(page), "def verify(")
 	require.True(t, there)
 	before = before[strings.LastIndex(before, "```python\n")+len("```python\n"):]
 	after, _, _ = strings.Cut(after, "```")
