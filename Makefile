@@ -14,10 +14,10 @@ include tools/dist/dist.mk
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
-build: bin/autoglm bin/glm-worker ## bin/autoglm and bin/glm-worker; the first build takes minutes
+build: bin/autoglm bin/glm-worker ## bin/autoglm and bin/glm-worker; the first build takes six minutes or more on two cores
 
 bin/autoglm: $(GO_SOURCES) $(wildcard cmd/autoglm/demo/*.jsonl) $(shell find node/web/assets -type f) $(wildcard $(addprefix cmd/glm-worker/model/,*.go *.gguf *.txt))
-	@echo "autoglm: building; the first time compiles its dependencies, about a minute"
+	@echo "autoglm: building; the first build compiles its dependencies and takes several minutes"
 	@mkdir -p bin
 	@go build -p $(JOBS) -ldflags '-s -w -X main.version=$(VERSION)' -o $@ ./cmd/autoglm
 

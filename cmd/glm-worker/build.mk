@@ -30,7 +30,7 @@ GLM_ENV = $(call glm-env,$(GLM_MARCH))
 GLM_SOURCES := $(shell find cmd/glm-worker actors/engine/process/gguf -name '*.go' -o -name '*.[ch]') go.mod go.sum
 
 bin/glm-worker: $(GLM_SOURCES) cmd/glm-worker/build.mk
-	@echo "glm-worker: building for $(GLM_MARCH); llama.cpp takes about 3 minutes the first time, then it is cached"
+	@echo "glm-worker: building for $(GLM_MARCH); llama.cpp takes several minutes the first time, then it is cached"
 	@mkdir -p bin
 	@$(GLM_ENV) go build -p $(GLM_JOBS) -ldflags '-s -w' -o $@ ./cmd/glm-worker 2>$@.log & pid=$$!; $(call glm-wait,$@)
 
@@ -46,7 +46,7 @@ glm-release: bin/glm-worker-v3 bin/glm-worker-v1
 bin/glm-worker-v3: GLM_LEVEL = x86-64-v3
 bin/glm-worker-v1: GLM_LEVEL = x86-64
 bin/glm-worker-v3 bin/glm-worker-v1: $(GLM_SOURCES) cmd/glm-worker/build.mk
-	@echo "$(@F): building a static file for $(GLM_LEVEL); llama.cpp takes about 3 minutes the first time"
+	@echo "$(@F): building a static file for $(GLM_LEVEL); llama.cpp takes several minutes the first time"
 	@mkdir -p bin
 	@$(call glm-env,$(GLM_LEVEL)) go build -p $(GLM_JOBS) -ldflags '-s -w -linkmode external -extldflags "-static"' \
 		-tags netgo,osusergo -o $@ ./cmd/glm-worker
@@ -57,7 +57,7 @@ GLM_ARM_CXX ?= aarch64-linux-gnu-g++
 bin/glm-worker-arm64: $(GLM_SOURCES) cmd/glm-worker/build.mk
 	@for tool in $(GLM_ARM_CC) $(GLM_ARM_CXX); do command -v $$tool >/dev/null || { \
 		echo "$(@F): $$tool is missing: apt install gcc-aarch64-linux-gnu g++-aarch64-linux-gnu"; exit 1; }; done
-	@echo "$(@F): building a static file; llama.cpp takes about 3 minutes the first time"
+	@echo "$(@F): building a static file; llama.cpp takes several minutes the first time"
 	@mkdir -p bin
 	@$(call glm-env,armv8-a) GOOS=linux GOARCH=arm64 CC=$(GLM_ARM_CC) CXX=$(GLM_ARM_CXX) go build -p $(GLM_JOBS) \
 		-ldflags '-s -w -linkmode external -extldflags "-static"' -tags netgo,osusergo -o $@ ./cmd/glm-worker
