@@ -25,7 +25,8 @@ func (a aim) ratio(value float64) float64 {
 	return a.value / value
 }
 
-// aimsOf returns the targets of docs/performance.md for a run with these options, by benchmark and figure. They are for 2 cores.
+// aimsOf returns the targets for a run with these options, by benchmark and figure. They are for
+// 2 cores.
 func aimsOf(o options) map[string]map[string]aim {
 	busy, memory := 97.0, 500.0
 	if o.engine == engineEmbedded && o.nodes > 1 {
