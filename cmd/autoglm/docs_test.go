@@ -245,7 +245,7 @@ func (s *session) pycon(t *testing.T, text string) {
 
 // TestDocsNameWhatExists: commands, flags, settings, pages and headings.
 func TestDocsNameWhatExists(t *testing.T) {
-	for _, page := range append(docPages(t), "../../CHANGELOG.md") {
+	for _, page := range append(docPages(t), "../../CHANGELOG.md", "../../CONTRIBUTING.md", "../../SECURITY.md") {
 		t.Run(filepath.Base(page), func(t *testing.T) { checkPage(t, page) })
 	}
 }
