@@ -33,8 +33,8 @@ func newServe(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
-		Long: "Runs a node until SIGTERM or Ctrl-C. It then accepts no new requests, waits for running tasks (--drain) and stops. A second\n" +
-			"signal stops it immediately. Accepted tasks are not lost in either case.\n\n" +
+		Long: "Runs a node until SIGTERM or Ctrl-C. It then accepts no new requests, waits for running tasks (--drain) and stops.\n" +
+			"A second signal stops it immediately. Accepted tasks are not lost in either case.\n\n" +
 			"Settings are read from flags, then from the environment (AUTOGLM_HTTP_LISTEN for http.listen), then from --config. --print-config\n" +
 			"shows all settings with their descriptions. --max-tokens, --temperature, --reasoning-effort, --param and --gpu apply to all engines.\n\n" +
 			"--model downloads a model that is not on this machine. If llama-server is installed and can use a GPU, it runs the model.",

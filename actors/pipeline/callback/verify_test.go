@@ -16,7 +16,8 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// receiverScript is a server in Python that acknowledges what the example in docs/callbacks.md verifies.
+// receiverScript is a server in Python that acknowledges what the example in docs/callbacks.md
+// verifies.
 const receiverScript = `
 import http.server
 
