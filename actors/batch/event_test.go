@@ -27,3 +27,13 @@ func TestIDsOfEvents(t *testing.T) {
 	require.NotEqual(t, first, EventID(id, created(at.Add(time.Hour), true)))
 	require.Equal(t, "evt_"+derived("event", id), EventID(id, created(at, false)), "a batch of an old journal keeps the id that its first tries had")
 }
+
+func TestWebhookBodyKeepsItsBytes(t *testing.T) {
+	s := &State{Phase: Completed, EndedAt: time.Unix(1_700_000_000, 0)}
+	for id, data := range map[string]string{"b": `{"id":"b"}`, "/acme/b": `{"id":"b","tenant":"acme"}`} {
+		b, err := body(id, s)
+		require.NoError(t, err)
+		want := `{"id":"` + EventID(id, s) + `","object":"event","created_at":1700000000,"type":"batch.completed","data":` + data + `}`
+		require.Equal(t, want, string(b))
+	}
+}
