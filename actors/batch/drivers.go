@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,11 +78,7 @@ type Batches struct {
 	kind *entity.Kind[State, Fact]
 	jobs *driver.Pool
 
-	ctx     context.Context // of webhooks
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
-	mu      sync.Mutex
-	telling *callback.Slots
+	telling *callback.Pool
 }
 
 // tuning is what can change while batches run.
@@ -102,8 +97,7 @@ func (b *Batches) Tune(hooks []string, window, driversMax int) {
 func New(o Options) *Batches {
 	o.books = make(chan struct{}, booksMax)
 	o.tuned = new(atomic.Pointer[tuning])
-	b := &Batches{o: o, telling: callback.NewSlots(tellingMax, tellEach)}
-	b.ctx, b.cancel = context.WithCancel(context.Background())
+	b := &Batches{o: o, telling: callback.NewPool(tellingMax, tellEach)}
 	b.jobs = driver.New(driver.Options{Kind: KindName, Log: o.Log, Work: func(ctx context.Context, j *driver.Job) error {
 		return (&worker{Options: &b.o, Job: j}).run(ctx)
 	}})
@@ -120,12 +114,8 @@ func (b *Batches) Start() { b.jobs.Start() }
 
 // Stop ends all drivers and webhooks and returns when they have ended. It is safe to call twice. Batches go on where they were.
 func (b *Batches) Stop() {
-	b.mu.Lock()
-	b.cancel()
-	b.telling.Drop()
-	b.mu.Unlock()
 	b.jobs.Stop()
-	b.wg.Wait()
+	b.telling.Stop()
 }
 
 // worker works for one batch under one epoch.

@@ -2,10 +2,8 @@ package batch
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -13,20 +11,10 @@ import (
 )
 
 const (
-	tellingMax = 64               // webhooks under way on a node
-	tellEach   = tellingMax / 4   // of them: those about one tenant's batches to one host
-	stateSize  = 4 << 10          // bytes that a batch's state holds while its webhook waits, roughly
-	toldWithin = 30 * time.Second // the outcome of a try is journaled within, or it is tried again
+	tellingMax = 64             // webhooks under way on a node
+	tellEach   = tellingMax / 4 // of them: those about one tenant's batches to one host
+	stateSize  = 4 << 10        // bytes that a batch's state holds while its webhook waits, roughly
 )
-
-// event is the body of a webhook, as OpenAI's clients read it.
-type event struct {
-	ID        string    `json:"id"`
-	Object    string    `json:"object"`
-	CreatedAt int64     `json:"created_at"`
-	Type      string    `json:"type"`
-	Data      eventData `json:"data"`
-}
 
 type eventData struct {
 	ID     string `json:"id"`
@@ -53,11 +41,8 @@ func (o *Options) signedFor(id string, s *State, url string) string {
 
 // body builds what is posted for a final batch. It is pure, and the same at every try.
 func body(id string, s *State) ([]byte, error) {
-	data := eventData{ID: tenant.Bare(id)}
-	if whose := tenant.Of(id); whose != tenant.Default {
-		data.Tenant = whose
-	}
-	return json.Marshal(event{ID: EventID(id, s), Object: "event", CreatedAt: s.EndedAt.Unix(), Type: "batch." + s.Phase.Status(), Data: data})
+	data := eventData{ID: tenant.Bare(id), Tenant: callback.TenantField(id)}
+	return callback.EventBody(EventID(id, s), "batch."+s.Phase.Status(), s.EndedAt, data)
 }
 
 // urls are those who are to hear of a batch's end.
@@ -74,49 +59,32 @@ func (o *Options) urls(s State) []string {
 
 // Tell tells one receiver, once at a time, when there is a slot. The batch, not this, remembers what is due.
 func (b *Batches) Tell(id string, s State, hook int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.ctx.Err() != nil || b.o.Post == nil {
+	if b.o.Post == nil {
 		return
 	}
 	q := callback.Request{Key: id + " " + strconv.Itoa(hook), Tenant: tenant.Of(id), Host: callback.HostOf(s.Hooks[hook].URL), Size: stateSize}
-	q.Start = func() {
-		b.wg.Go(func() {
-			defer b.told(q)
-			b.tell(id, &s, hook)
-		})
-	}
-	if b.telling.Ask(q) {
-		q.Start()
-	}
+	b.telling.Go(q, func(ctx context.Context) { b.tell(ctx, id, &s, hook) })
 }
 
-// told gives the slot of a webhook to the next ones.
-func (b *Batches) told(q callback.Request) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, next := range b.telling.Done(q) {
-		next.Start()
-	}
-}
-
-func (b *Batches) tell(id string, s *State, hook int) {
+func (b *Batches) tell(ctx context.Context, id string, s *State, hook int) {
 	h := s.Hooks[hook]
-	text, err := body(id, s)
-	if err == nil {
-		err = b.o.Post(b.ctx, callback.Delivery{URL: h.URL, ID: EventID(id, s), Timestamp: b.o.Now(), Body: text, Tenant: b.o.signedFor(id, s, h.URL)})
+	post := func() error {
+		text, err := body(id, s)
+		if err != nil {
+			return err
+		}
+		signer := b.o.signedFor(id, s, h.URL)
+		return b.o.Post(ctx, callback.Delivery{URL: h.URL, ID: EventID(id, s), Timestamp: b.o.Now(), Body: text, Tenant: signer})
 	}
-	if err != nil && b.ctx.Err() != nil {
-		return // the node stops: this was no try
-	}
-	m := Told{Hook: hook, Try: h.Tries + 1}
+	err := callback.Try(ctx, h.Tries+1, post, b.o.Next, func(ctx context.Context, outcome *task.Called) error {
+		m := Told{Hook: hook, Try: outcome.Try, Wait: outcome.Wait, GiveUp: outcome.GiveUp}
+		if outcome.Err != nil {
+			m.Error = task.FailureOf(id, outcome.Err)
+		}
+		_, err := b.o.Router.Ask(ctx, Key(id), m)
+		return err
+	})
 	if err != nil {
-		m.Error = task.FailureOf(id, err)
-		m.Wait, m.GiveUp = b.o.Next(m.Try, err)
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.ctx), toldWithin)
-	defer cancel()
-	if _, err := b.o.Router.Ask(ctx, Key(id), m); err != nil {
-		b.o.Log.Warn("result of a webhook could not be stored; the webhook is sent again", "batch", id, "try", m.Try, "err", err)
+		b.o.Log.Warn("result of a webhook could not be stored; the webhook is sent again", "batch", id, "try", h.Tries+1, "err", err)
 	}
 }

@@ -1,20 +1,19 @@
 package settings
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
 	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
+	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-const (
-	tellingMax = 16               // webhooks under way at once
-	toldWithin = 30 * time.Second // the outcome of a try is journaled within, or it is tried again
-)
+const tellingMax = 16 // webhooks under way at once
 
 // EventType is the type of the webhook about a revision.
 const EventType = "config.changed"
@@ -26,13 +25,7 @@ func body(r *Revision) ([]byte, error) {
 		Changed  []string `json:"changed"`
 		Source   string   `json:"source,omitempty"`
 	}
-	return json.Marshal(struct {
-		ID        string `json:"id"`
-		Object    string `json:"object"`
-		CreatedAt int64  `json:"created_at"`
-		Type      string `json:"type"`
-		Data      data   `json:"data"`
-	}{r.EventID(), "event", r.At.Unix(), EventType, data{r.Number, r.Changed, r.Source}})
+	return callback.EventBody(r.EventID(), EventType, r.At, data{r.Number, r.Changed, r.Source})
 }
 
 // tell sends the webhooks that are due, until there is none.
@@ -42,8 +35,7 @@ func (s *Settings) tell(ctx context.Context, _ *driver.Job) error {
 		if err != nil || s.o.Post == nil {
 			return err
 		}
-		var wg sync.WaitGroup
-		var mu sync.Mutex
+		var tries errgroup.Group
 		tried, now := 0, s.o.Now()
 		for _, h := range st.Hooks {
 			r, there := st.Find(h.Revision)
@@ -51,16 +43,9 @@ func (s *Settings) tell(ctx context.Context, _ *driver.Job) error {
 				continue
 			}
 			tried++
-			wg.Go(func() {
-				if e := s.tellOne(ctx, &r, h); e != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					err = e
-				}
-			})
+			tries.Go(func() error { return s.tellOne(ctx, &r, h) })
 		}
-		wg.Wait()
-		if tried == 0 || err != nil {
+		if err := cmp.Or(tries.Wait(), context.Cause(ctx)); tried == 0 || err != nil {
 			return err
 		}
 	}
@@ -68,25 +53,25 @@ func (s *Settings) tell(ctx context.Context, _ *driver.Job) error {
 
 // tellOne makes one try, and journals how it ended.
 func (s *Settings) tellOne(ctx context.Context, r *Revision, h Hook) error {
-	text, err := body(r)
-	if err == nil {
-		err = s.o.Post(ctx, callback.Delivery{URL: h.URL, ID: r.EventID(), Timestamp: s.o.Now(), Body: text})
-	}
-	if err != nil && ctx.Err() != nil {
-		return context.Cause(ctx) // this was no try
-	}
-	m := Told{Revision: r.Number, URL: h.URL, Try: h.Tries + 1}
-	if err != nil {
-		wait, giveUp := s.o.Next(m.Try, err)
-		if !giveUp {
-			m.Wait = max(wait, time.Millisecond)
+	post := func() error {
+		text, err := body(r)
+		if err != nil {
+			return err
 		}
-		s.o.Log.Warn("webhook about changed settings failed", "revision", r.Number, "host", callback.HostOf(h.URL), "try", m.Try, "last", giveUp, "err", err)
+		return s.o.Post(ctx, callback.Delivery{URL: h.URL, ID: r.EventID(), Timestamp: s.o.Now(), Body: text})
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), toldWithin)
-	defer cancel()
-	if _, err := s.o.Router.Ask(ctx, Key, m); err != nil {
-		return fault.New(fault.Unavailable, "settings.tell", "", "the result of a webhook could not be stored; it is sent again: %w", err)
-	}
-	return nil
+	return callback.Try(ctx, h.Tries+1, post, s.o.Next, func(ctx context.Context, outcome *task.Called) error {
+		m := Told{Revision: r.Number, URL: h.URL, Try: outcome.Try}
+		if outcome.Err != nil {
+			if !outcome.GiveUp {
+				m.Wait = max(outcome.Wait, time.Millisecond)
+			}
+			s.o.Log.Warn("webhook about changed settings failed", "revision", r.Number, "host", callback.HostOf(h.URL), "try", m.Try,
+				"last", outcome.GiveUp, "err", outcome.Err)
+		}
+		if _, err := s.o.Router.Ask(ctx, Key, m); err != nil {
+			return fault.New(fault.Unavailable, "settings.tell", "", "the result of a webhook could not be stored; it is sent again: %w", err)
+		}
+		return nil
+	})
 }

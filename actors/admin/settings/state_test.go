@@ -132,7 +132,8 @@ func TestTheBodyOfAWebhook(t *testing.T) {
 	r := Revision{Number: 7, At: start, Note: "n", By: "k", Values: map[string]string{"engines": "secret"}, Changed: []string{"engines"}}
 	b, err := body(&r)
 	require.NoError(t, err)
-	require.JSONEq(t, `{"id":"`+r.EventID()+`","object":"event","created_at":1772600767,"type":"config.changed","data":{"revision":7,"changed":["engines"]}}`, string(b))
+	const rest = `","object":"event","created_at":1772600767,"type":"config.changed","data":{"revision":7,"changed":["engines"]}}`
+	require.Equal(t, `{"id":"`+r.EventID()+rest, string(b))
 	other := r
 	other.At = other.At.Add(1) // of a cluster that was restored
 	require.NotEqual(t, r.EventID(), other.EventID())

@@ -40,12 +40,24 @@ type data struct {
 	Metadata     map[string]string `json:"metadata,omitempty"`
 }
 
-// named is a tenant's name where it has one of its own.
-func named(whose string) string {
-	if whose == tenant.Default {
-		return ""
+// TenantField returns the field "tenant" of a webhook about the entity with this qualified id. It
+// is empty for the default tenant.
+func TenantField(id string) string {
+	if name := tenant.Of(id); name != tenant.Default {
+		return name
 	}
-	return whose
+	return ""
+}
+
+// EventBody builds the body of a webhook in the format of OpenAI's events.
+func EventBody(id, eventType string, at time.Time, data any) ([]byte, error) {
+	return json.Marshal(struct {
+		ID        string `json:"id"`
+		Object    string `json:"object"`
+		CreatedAt int64  `json:"created_at"`
+		Type      string `json:"type"`
+		Data      any    `json:"data"`
+	}{id, "event", at.Unix(), eventType, data})
 }
 
 // Body builds what is posted for a final task. It is pure, and the same at every try: what later
@@ -54,7 +66,7 @@ func Body(id string, r task.Record) ([]byte, error) {
 	if !r.State.Final() {
 		return nil, fault.New(fault.Invalid, "callback.body", id, "the task is %v, not final", r.State)
 	}
-	d := data{TaskID: tenant.Bare(id), Tenant: named(tenant.Of(id)), State: r.State, Version: r.Version - uint64(r.CallbackTries), Attempts: r.Attempt,
+	d := data{TaskID: tenant.Bare(id), Tenant: TenantField(id), State: r.State, Version: r.Version - uint64(r.CallbackTries), Attempts: r.Attempt,
 		CreatedAt: r.CreatedAt.UTC(), EndedAt: r.EndedAt.UTC()}
 	if r.Spec != nil {
 		d.Metadata = r.Spec.Metadata

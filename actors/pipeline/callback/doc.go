@@ -11,6 +11,8 @@
 // the id may drop a repeat; another task that is given the id of a deleted one has another. What the receiver says is not kept, only its status: a callback_url
 // must not be a way to read an internal server.
 //
+// Webhooks about batches and settings have the body EventBody and use the same Try and Poster.
+//
 // Left to others: journaling each try, and never calling before the final state is committed
 // (actors/pipeline/taskactor); the timers (actors/pipeline/taskactor); which addresses are allowed (egress, set by the node).
 package callback

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net/url"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/metrics"
@@ -15,9 +14,6 @@ import (
 	"github.com/open-autoglm/autoglm/cluster/trace"
 	"github.com/open-autoglm/autoglm/persistence"
 )
-
-// recordWithin is how long the outcome of a try may take to be journaled.
-const recordWithin = 30 * time.Second
 
 // Asker tells a task how its callback went and waits until that is journaled;
 // *cluster.Router is one.
@@ -38,11 +34,7 @@ type Sender struct {
 
 	tracer *trace.Tracer // nil: no spans are recorded
 
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-	mu     sync.Mutex
-	slots  *Slots // by task ids; the task's timer repeats what they drop
+	*Pool // its keys are task ids
 }
 
 // NewSender returns a sender that posts with post, at most max at once and at most
@@ -52,9 +44,7 @@ func NewSender(asker Asker, max, perHost int, post func(ctx context.Context, id 
 	if perHost < 1 {
 		perHost = quarter(max)
 	}
-	d := &Sender{post: post, next: next, slots: NewSlots(max, perHost), asker: asker, meter: m, now: now, log: log}
-	d.ctx, d.cancel = context.WithCancel(context.Background())
-	return d
+	return &Sender{post: post, next: next, Pool: NewPool(max, perHost), asker: asker, meter: m, now: now, log: log}
 }
 
 // Traces has spans of the deliveries recorded. Call it before the first one.
@@ -63,45 +53,14 @@ func (d *Sender) Traces(t *trace.Tracer) { d.tracer = t }
 // quarter is rounded up: at least 1.
 func quarter(max int) int { return (max + 3) / 4 }
 
-// SetMax replaces the number of deliveries at once; one tenant may have a quarter of them to one host.
-func (d *Sender) SetMax(max int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, next := range d.slots.Resize(max, quarter(max)) {
-		next.Start()
-	}
-}
-
 // Deliver starts a try, or has it wait for a slot, and does not block. It is dropped when one of the same task is
 // under way or too many wait: the task asks again.
 func (d *Sender) Deliver(id string, r task.Record, try int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.ctx.Err() != nil {
-		return
-	}
 	q := Request{Key: id, Tenant: tenant.Of(id), Size: sizeOf(&r)}
 	if r.Spec != nil {
 		q.Host = HostOf(r.Spec.CallbackURL)
 	}
-	q.Start = func() {
-		d.wg.Go(func() {
-			defer d.free(q)
-			d.deliver(id, r, try)
-		})
-	}
-	if d.slots.Ask(q) {
-		q.Start()
-	}
-}
-
-// free gives the slot of a delivery to the next ones.
-func (d *Sender) free(q Request) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, next := range d.slots.Done(q) {
-		next.Start()
-	}
+	d.Go(q, func(ctx context.Context) { d.deliver(ctx, id, r, try) })
 }
 
 // sizeOf is roughly what a record holds in memory.
@@ -125,35 +84,22 @@ func HostOf(target string) string {
 	return strings.ToLower(u.Host)
 }
 
-func (d *Sender) deliver(id string, r task.Record, try int) {
-	err := d.traced(id, r, try)
-	if d.ctx.Err() != nil && err != nil {
-		return // the node stops: this was no try
-	}
-	m := &task.Called{Try: try, Err: err}
-	outcome := "delivered"
-	if err != nil {
-		outcome = "failed"
-		if m.Wait, m.GiveUp = d.next(try, err); m.GiveUp {
-			outcome = "gave_up"
+func (d *Sender) deliver(ctx context.Context, id string, r task.Record, try int) {
+	err := Try(ctx, try, func() error { return d.traced(id, r, try) }, d.next, func(ctx context.Context, m *task.Called) error {
+		outcome := "delivered"
+		if m.Err != nil {
+			if outcome = "failed"; m.GiveUp {
+				outcome = "gave_up"
+			}
+			d.log.Debug("callback failed", "task_id", id, "trace_id", r.TraceID(), "try", try, "gave_up", m.GiveUp, "err", m.Err)
+		} else {
+			d.meter.Observe(metrics.PhaseCallback, d.now().Sub(r.EndedAt))
 		}
-		d.log.Debug("callback failed", "task_id", id, "trace_id", r.TraceID(), "try", try, "gave_up", m.GiveUp, "err", err)
-	} else {
-		d.meter.Observe(metrics.PhaseCallback, d.now().Sub(r.EndedAt))
-	}
-	d.meter.Callbacks.WithLabelValues(outcome).Inc()
-	ctx, cancel := context.WithTimeout(context.Background(), recordWithin)
-	defer cancel()
-	if _, err := d.asker.Ask(ctx, taskactor.Key(id), m); err != nil {
+		d.meter.Callbacks.WithLabelValues(outcome).Inc()
+		_, err := d.asker.Ask(ctx, taskactor.Key(id), m)
+		return err
+	})
+	if err != nil {
 		d.log.Warn("result of a callback could not be stored; the callback is sent again", "task_id", id, "trace_id", r.TraceID(), "try", try, "err", err)
 	}
-}
-
-// Stop cuts deliveries off and returns when all have ended. It is safe to call twice.
-func (d *Sender) Stop() {
-	d.mu.Lock()
-	d.cancel()
-	d.slots.Drop()
-	d.mu.Unlock()
-	d.wg.Wait()
 }
