@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/task/result"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -66,28 +67,22 @@ func Body(id string, r task.Record) ([]byte, error) {
 	if !r.State.Final() {
 		return nil, fault.New(fault.Invalid, "callback.body", id, "the task is %v, not final", r.State)
 	}
-	d := data{TaskID: tenant.Bare(id), Tenant: TenantField(id), State: r.State, Version: r.Version - uint64(r.CallbackTries), Attempts: r.Attempt,
-		CreatedAt: r.CreatedAt.UTC(), EndedAt: r.EndedAt.UTC()}
-	if r.Spec != nil {
-		d.Metadata = r.Spec.Metadata
+	v := result.Of(tenant.Bare(id), &r, false)
+	d := data{TaskID: v.ID, Tenant: TenantField(id), State: v.State, Version: r.Version - uint64(r.CallbackTries), Attempts: v.Attempt,
+		FinishReason: v.Finish, CreatedAt: v.CreatedAt.UTC(), EndedAt: r.EndedAt.UTC(), Metadata: v.Metadata,
+		// A callback does not count the tokens of answers that did not match their response_format.
+		PromptTokens: v.Usage.PromptTokens - r.Lost.Prompt, OutputTokens: v.Usage.CompletionTokens - r.Lost.Output}
+	var last task.Answer
+	if n := len(r.Answers); n > 0 {
+		last = r.Answers[n-1]
 	}
-	switch r.State {
+	d.Model, d.DataSHA256 = last.Model, last.DataSHA256 // A callback has only the model that the engine named.
+	switch v.State {
 	case task.Completed:
-		text := r.Text()
-		d.Answer = &text
-		d.Reasoning, d.Warning, d.Incomplete = r.Reasoning(), r.Warning(), r.Incomplete()
-		if n := len(r.Answers); n > 0 {
-			d.Status, d.Response = r.Answers[n-1].Status, r.Answers[n-1].Body
-		}
+		d.Answer, d.Reasoning, d.Warning, d.Incomplete = &v.Answer, v.Reasoning, v.Warning, v.Incomplete
+		d.Status, d.Response = last.Status, last.Body
 	case task.Failed:
-		d.Error = r.Error
-	}
-	for i, a := range r.Answers {
-		d.PromptTokens += a.PromptTokens
-		d.OutputTokens += a.OutputTokens
-		if i == len(r.Answers)-1 {
-			d.FinishReason, d.Model, d.DataSHA256 = a.FinishReason, a.Model, a.DataSHA256
-		}
+		d.Error = r.Error // Unlike v.Error, it contains the engine's response.
 	}
 	b, err := json.Marshal(message{Type: "task." + r.State.String(), Timestamp: d.EndedAt, Data: d})
 	return bytes.ToValidUTF8(b, []byte("\uFFFD")), err // an engine's response is there as it was

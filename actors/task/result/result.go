@@ -1,4 +1,11 @@
-// Package result is what became of a task, as results of the API, exports and sinks show it. Its fields are defined here alone; package flat makes rows of them.
+// Package result computes what became of a task. All shapes that clients read take their values
+// from here:
+//
+//	task.Record ──► Summary ──► wire.Brief
+//	                   └──► Of ──► Result ──► wire.Task · flat.Row · the body of a callback
+//
+// To add a field, declare it in Result and compute it in Summary or Of. TestShapesHaveAllFields
+// then names each shape that must copy the field or list it as left out.
 package result
 
 import (
@@ -40,21 +47,30 @@ type Result struct {
 	Cursor     string            `json:"cursor,omitempty" doc:"Only on some lines: a later request can continue here. A line with only a cursor is a sign of life."`
 }
 
-// Of shows a final record by its id, with what was asked where prompt is set. It reads nothing that a callback's later facts change, so the same
-// task gives the same result whenever it is read.
-func Of(id string, r *task.Record, prompt bool) Result {
-	u := UsageOf(r)
+// Summary returns the fields that do not depend on the answers, so it is cheap enough for lists.
+// Model is the model of the task's queue. The task may be in any state.
+func Summary(id string, r *task.Record) Result {
 	created := r.CreatedAt
-	v := Result{ID: id, State: r.State, Answer: r.Text(), Answers: AnswersOf(r), Response: ResponseOf(r), Error: WithoutBody(r.Error), Attempt: r.Attempt,
-		Usage: &u, CreatedAt: &created, EndedAt: moment(r.EndedAt)}
+	v := Result{ID: id, State: r.State, Error: withoutBody(r.Error), Attempt: r.Attempt, CreatedAt: &created, EndedAt: moment(r.EndedAt)}
 	if r.Spec != nil {
 		v.Model, v.Metadata = cmp.Or(r.Model, r.Spec.Model), r.Spec.Metadata
-		if prompt {
-			v.Prompt = asked(r.Spec)
-		}
 	}
 	if r.Line != nil {
 		v.Batch, v.CustomID = tenant.Bare(r.Line.Batch), r.Line.CustomID
+	}
+	if n := len(r.Attempts); n > 0 {
+		v.Engine, v.StartedAt = r.Attempts[n-1].Engine, moment(r.Attempts[n-1].ClaimedAt)
+	}
+	return v
+}
+
+// Of adds the answers to the Summary, and the prompt if prompt is set. It reads nothing that the
+// events of a callback change, so a final task gives the same result whenever it is read.
+func Of(id string, r *task.Record, prompt bool) Result {
+	v, usage := Summary(id, r), usageOf(r)
+	v.Answer, v.Answers, v.Response, v.Usage = r.Text(), answersOf(r), responseOf(r), &usage
+	if prompt && r.Spec != nil {
+		v.Prompt = asked(r.Spec)
 	}
 	if n := len(r.Answers); n > 0 {
 		a := &r.Answers[n-1]
@@ -66,9 +82,6 @@ func Of(id string, r *task.Record, prompt bool) Result {
 		if m := a.Model; m != "" {
 			v.Model = m
 		}
-	}
-	if n := len(r.Attempts); n > 0 {
-		v.Engine, v.StartedAt = r.Attempts[n-1].Engine, moment(r.Attempts[n-1].ClaimedAt)
 	}
 	return v
 }
@@ -100,8 +113,8 @@ type Response struct {
 	Body   json.RawMessage `json:"body"`
 }
 
-// ResponseOf returns what the engine answered to a request; nil where there is nothing.
-func ResponseOf(r *task.Record) *Response {
+// responseOf returns what the engine answered to a request; nil where there is nothing.
+func responseOf(r *task.Record) *Response {
 	if n := len(r.Answers); n > 0 && r.Answers[n-1].Body != nil {
 		return &Response{r.Answers[n-1].Status, bytes.ToValidUTF8(r.Answers[n-1].Body, []byte("\uFFFD"))}
 	}
@@ -111,8 +124,8 @@ func ResponseOf(r *task.Record) *Response {
 	return nil
 }
 
-// WithoutBody leaves out what Response has.
-func WithoutBody(f *task.Failure) *task.Failure {
+// withoutBody leaves out what Response has.
+func withoutBody(f *task.Failure) *task.Failure {
 	if f == nil || f.Body == nil {
 		return f
 	}
@@ -121,8 +134,8 @@ func WithoutBody(f *task.Failure) *task.Failure {
 	return &short
 }
 
-// AnswersOf returns the text of each finished step, for a task with steps.
-func AnswersOf(r *task.Record) []string {
+// answersOf returns the text of each finished step, for a task with steps.
+func answersOf(r *task.Record) []string {
 	if r.Spec == nil || len(r.Spec.Steps) == 0 {
 		return nil
 	}
@@ -134,8 +147,8 @@ func AnswersOf(r *task.Record) []string {
 	return texts
 }
 
-// UsageOf adds up the answers.
-func UsageOf(r *task.Record) Usage {
+// usageOf adds up the answers.
+func usageOf(r *task.Record) Usage {
 	n := r.Tokens()
 	return Usage{PromptTokens: n.Prompt, CompletionTokens: n.Output, TotalTokens: n.Prompt + n.Output, Cost: r.Cost()}
 }

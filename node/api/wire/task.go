@@ -7,7 +7,6 @@ import (
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/task/explain"
 	"github.com/open-autoglm/autoglm/actors/task/result"
-	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 
 // CursorEnd is the cursor after all results there are: follow from it to see only new ones.
@@ -64,15 +63,16 @@ type Callback struct {
 
 // TaskOf shows a record.
 func TaskOf(id string, r *task.Record) *Task {
-	t := &Task{State: r.State, Version: r.Version, CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, EndedAt: moment(r.EndedAt),
-		Error: result.WithoutBody(r.Error), Attempts: r.Attempts, Answer: r.Text(), Response: result.ResponseOf(r), Answers: result.AnswersOf(r), Warning: r.Warning(), Usage: result.UsageOf(r), Callback: callbackOf(r), RetriedAs: r.RetriedAs}
+	v := ResultOf(id, r)
+	t := &Task{State: v.State, CreatedAt: *v.CreatedAt, EndedAt: v.EndedAt, Answer: v.Answer, Reasoning: v.Reasoning, Response: v.Response,
+		Answers: v.Answers, Error: v.Error, Warning: v.Warning, Incomplete: v.Incomplete, Usage: *v.Usage,
+		Version: r.Version, UpdatedAt: r.UpdatedAt, Attempts: r.Attempts, Callback: callbackOf(r), RetriedAs: r.RetriedAs}
 	if r.Spec != nil {
 		t.Spec = *r.Spec
 		p := task.Priority(r.Spec.PriorityOr())
 		t.Priority = &p
 	}
 	t.ID, t.TraceID = id, r.TraceID()
-	t.Reasoning, t.Incomplete = r.Reasoning(), r.Incomplete()
 	if r.State == task.Pending && !r.AtOnce && r.NotBefore.After(r.UpdatedAt) {
 		t.Waits = moment(r.NotBefore)
 	}
@@ -101,13 +101,11 @@ type Brief struct {
 
 // BriefOf shows a record in a list.
 func BriefOf(id string, r *task.Record) Brief {
-	b := Brief{ID: id, State: r.State, Version: r.Version, CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt,
-		EndedAt: moment(r.EndedAt), Attempt: r.Attempt, Error: result.WithoutBody(r.Error), RetriedAs: r.RetriedAs}
+	v := result.Summary(id, r)
+	b := Brief{ID: v.ID, State: v.State, CreatedAt: *v.CreatedAt, EndedAt: v.EndedAt, Model: v.Model, Attempt: v.Attempt, Error: v.Error,
+		Metadata: v.Metadata, Batch: v.Batch, CustomID: v.CustomID, Version: r.Version, UpdatedAt: r.UpdatedAt, RetriedAs: r.RetriedAs}
 	if r.Spec != nil {
-		if r.Line != nil {
-			b.Batch, b.CustomID = tenant.Bare(r.Line.Batch), r.Line.CustomID
-		}
-		b.Model, b.Priority, b.Metadata, b.RetryOf = cmp.Or(r.Model, r.Spec.Model), r.Spec.PriorityOr(), r.Spec.Metadata, r.Spec.RetryOf
+		b.Priority, b.RetryOf = r.Spec.PriorityOr(), r.Spec.RetryOf
 	}
 	return b
 }
