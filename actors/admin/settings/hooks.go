@@ -70,7 +70,8 @@ func (s *Settings) tellOne(ctx context.Context, r *Revision, h Hook) error {
 				"last", outcome.GiveUp, "err", outcome.Err)
 		}
 		if _, err := s.o.Router.Ask(ctx, Key, m); err != nil {
-			return fault.New(fault.Unavailable, "settings.tell", "", "the result of a webhook could not be stored; it is sent again: %w", err)
+			return fault.New(fault.Unavailable, "settings.tell", "",
+				"the result of a webhook could not be stored; it is sent again: %w", err)
 		}
 		return nil
 	})

@@ -100,6 +100,7 @@ func (d *Sender) deliver(ctx context.Context, id string, r task.Record, try int)
 		return err
 	})
 	if err != nil {
-		d.log.Warn("result of a callback could not be stored; the callback is sent again", "task_id", id, "trace_id", r.TraceID(), "try", try, "err", err)
+		d.log.Warn("result of a callback could not be stored; the callback is sent again", "task_id", id, "trace_id", r.TraceID(),
+			"try", try, "err", err)
 	}
 }

@@ -37,8 +37,10 @@ var shapes = []shape{{
 	changed: map[string]string{"prompt": "prompt", "model": "model", "finish_reason": "attempts", "engine": "attempts",
 		"attempt": "attempts", "started_at": "attempts", "run_seconds": "attempts"},
 }, {
-	name:    "wire.ResultFrom (node/api/wire/task.go)",
-	json:    func(t *testing.T, s sample) []byte { return marshal(t, wire.ResultFrom(wire.TaskOf(tenant.Bare(s.id), s.record))) },
+	name: "wire.ResultFrom (node/api/wire/task.go)",
+	json: func(t *testing.T, s sample) []byte {
+		return marshal(t, wire.ResultFrom(wire.TaskOf(tenant.Bare(s.id), s.record)))
+	},
 	leftOut: "batch_id custom_id prompt",
 	changed: map[string]string{"model": "model", "finish_reason": "finish_reason"}, // of the latest attempt
 }, {

@@ -32,9 +32,12 @@ type sample struct {
 func samples(t *testing.T) []sample {
 	at := func(s int) time.Time { return time.Date(2026, 3, 4, 12, 0, s, 123456000, time.FixedZone("", 3600)) }
 	submit := func(spec task.Spec) task.Fact {
-		return task.Fact{Event: task.Submitted, Spec: &spec, Model: "queue", Trace: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}
+		const trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+		return task.Fact{Event: task.Submitted, Spec: &spec, Model: "queue", Trace: trace}
 	}
-	claim := func(n uint32) task.Fact { return task.Fact{Event: task.Claimed, Attempt: n, Node: "n", Engine: fmt.Sprint("e", n)} }
+	claim := func(n uint32) task.Fact {
+		return task.Fact{Event: task.Claimed, Attempt: n, Node: "n", Engine: fmt.Sprint("e", n)}
+	}
 	answer := func(e task.Event, a task.Answer) task.Fact { return task.Fact{Event: e, Answer: &a} }
 	fail := func(e task.Event, f task.Failure) task.Fact { return task.Fact{Event: e, Error: &f, Until: at(50)} }
 
@@ -47,7 +50,8 @@ func samples(t *testing.T) []sample {
 		OutputTokens: 2, Warning: "w", DataSHA256: "aa"})
 	last := answer(task.Answered, task.Answer{Text: "=two,\n\"雪\"\u2028\u0085", Reasoning: "hm", Model: "m-1", FinishReason: "length",
 		PromptTokens: 3, OutputTokens: 4, Cost: 0.5, StartedAt: at(4), EndedAt: at(6), DataSHA256: "bb"})
-	malformed := fail(task.AttemptFailed, task.Failure{Kind: "malformed", Message: "no JSON", Answer: "x", PromptTokens: 10, OutputTokens: 20})
+	malformed := fail(task.AttemptFailed, task.Failure{Kind: "malformed", Message: "no JSON", Answer: "x",
+		PromptTokens: 10, OutputTokens: 20})
 	refused := fail(task.Refused, task.Failure{Kind: "invalid", Message: "no", Remedy: "r", Status: 400, Body: []byte(`{"error":"<e>"}`)})
 	response := answer(task.Answered, task.Answer{Status: 200, PromptTokens: 5,
 		Body: []byte("{\"choices\": [{\"message\":{\"content\":\"<caf\xe9\xff>\",\"reasoning_content\":\"hm\"}}]}")})
