@@ -13,7 +13,7 @@ import (
 
 // openSinks makes the sinks.
 func (n *Node) openSinks() {
-	p := dest.Policy{Allow: n.cfg.Sink.Allow, SecretsDir: n.cfg.Sink.SecretsDir, GroupRead: n.cfg.Sink.GroupRead}
+	p := dest.Policy{Allow: n.cfg.Sink.Allow, SecretsDir: n.cfg.Sink.SecretsDir, GroupRead: n.cfg.Sink.GroupRead, Log: n.log}
 	for _, d := range n.cfg.Sink.AllowedDirs {
 		p.AllowedDirs = append(p.AllowedDirs, filepath.Clean(d))
 	}

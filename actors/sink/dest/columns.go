@@ -17,28 +17,37 @@ type column struct {
 	optional bool // an empty text is NULL
 }
 
+// requiredColumns is the number of columns that every table has. It must never change. The columns
+// after them accept NULL, because older nodes insert rows without them.
+const requiredColumns = 17
+
 var columns = func() (all []column) {
 	for i, name := range flat.Columns() {
-		f := reflect.TypeFor[flat.Row]().Field(i)
-		c := column{name: name, field: i, optional: strings.Contains(f.Tag.Get("parquet"), ",optional")}
-		switch f.Type.Kind() {
-		case reflect.String:
-			c.postgres, c.sqlite = "text", "TEXT"
-		case reflect.Int64:
-			c.postgres, c.sqlite = "bigint", "INTEGER"
-		default:
-			c.postgres, c.sqlite = "timestamptz", "TEXT"
-		}
-		switch {
-		case i == 0: // task_id
-			c.postgres, c.sqlite = c.postgres+" PRIMARY KEY", c.sqlite+" PRIMARY KEY NOT NULL"
-		case !c.optional:
-			c.postgres, c.sqlite = c.postgres+" NOT NULL", c.sqlite+" NOT NULL"
-		}
-		all = append(all, c)
+		all = append(all, newColumn(name, i, i < requiredColumns))
 	}
 	return all
 }()
+
+// newColumn describes the column for the field of flat.Row with index i.
+func newColumn(name string, i int, required bool) column {
+	f := reflect.TypeFor[flat.Row]().Field(i)
+	c := column{name: name, field: i, optional: strings.Contains(f.Tag.Get("parquet"), ",optional")}
+	switch f.Type.Kind() {
+	case reflect.String:
+		c.postgres, c.sqlite = "text", "TEXT"
+	case reflect.Int64:
+		c.postgres, c.sqlite = "bigint", "INTEGER"
+	default:
+		c.postgres, c.sqlite = "timestamptz", "TEXT"
+	}
+	switch {
+	case i == 0: // task_id
+		c.postgres, c.sqlite = c.postgres+" PRIMARY KEY", c.sqlite+" PRIMARY KEY NOT NULL"
+	case required && !c.optional:
+		c.postgres, c.sqlite = c.postgres+" NOT NULL", c.sqlite+" NOT NULL"
+	}
+	return c
+}
 
 // value is what a database is given.
 func (c *column) value(r *flat.Row) any {
@@ -58,14 +67,6 @@ func (c *column) value(r *flat.Row) any {
 // clean makes s what PostgreSQL can store: one answer that has a zero byte, or is no UTF-8, must not hold up all that come after it.
 func clean(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
-}
-
-func names() string {
-	ns := make([]string, len(columns))
-	for i, c := range columns {
-		ns[i] = c.name
-	}
-	return strings.Join(ns, ", ")
 }
 
 // createTable is the statement that makes a table when it is missing.

@@ -7,5 +7,7 @@
 // Its one decision: nothing is reached that the node's operator did not name, a directory by a path above it, a host by its name; and a
 // secret comes from the environment of the node alone, so that no journal, answer or log has one.
 //
+// A database's table may be older than flat.Row; table.go decides which columns are written.
+//
 // A repeat writes the same object again, or rows that exist; package sink sees to it that it is the same.
 package dest

@@ -2,6 +2,7 @@ package dest
 
 import (
 	"context"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -18,6 +19,7 @@ type Policy struct {
 	Allow       []string                              // hosts, with or without a port, and directories of sockets, as they stand in a URL
 	GroupRead   bool                                  // the node's group may read files and folders that are made, not only its user
 	Env         func(name string) (v string, ok bool) // os.LookupEnv when nil
+	Log         *slog.Logger                          // slog.Default when nil
 }
 
 // modes are those of new files and folders.
@@ -109,7 +111,7 @@ func (p Policy) Open(ctx context.Context, d *sink.Definition, life string) (sink
 	case sink.S3:
 		out, err = openS3(ctx, t, d, secret)
 	case sink.Postgres:
-		out, err = openPostgres(ctx, t, d, secret)
+		out, err = p.openPostgres(ctx, t, d, secret)
 	case sink.SQLite:
 		out, err = p.openSQLite(ctx, t, d)
 	default:

@@ -188,15 +188,9 @@ func TestSecretsAreKeptOutOfErrors(t *testing.T) {
 }
 
 func TestColumns(t *testing.T) {
-	require.Equal(t, strings.Join(flat.Columns(), ", "), names())
-	require.Equal(t, `"s"."t"`, quoted("s.t"))
-	require.Equal(t, "CREATE TABLE IF NOT EXISTS t (task_id text PRIMARY KEY, batch_id text, custom_id text, state text NOT NULL, model text, prompt text, answer text, finish_reason text, "+
-		"prompt_tokens bigint NOT NULL, completion_tokens bigint NOT NULL, created_at timestamptz NOT NULL, ended_at timestamptz NOT NULL, attempts bigint NOT NULL, error_kind text, error_message text, "+
-		"metadata text, response text)", createTable("t", func(c *column) string { return c.postgres }), "a table of an older version has the same columns")
-	require.Equal(t, "CREATE TABLE IF NOT EXISTS t (task_id TEXT PRIMARY KEY NOT NULL, batch_id TEXT, custom_id TEXT, state TEXT NOT NULL, model TEXT, prompt TEXT, answer TEXT, finish_reason TEXT, "+
-		"prompt_tokens INTEGER NOT NULL, completion_tokens INTEGER NOT NULL, created_at TEXT NOT NULL, ended_at TEXT NOT NULL, attempts INTEGER NOT NULL, error_kind TEXT, error_message TEXT, "+
-		"metadata TEXT, response TEXT)", createTable("t", func(c *column) string { return c.sqlite }))
-	require.Equal(t, 17, strings.Count(insertPostgres("t"), "::"))
+	all := table{name: quoted("s.t"), written: columns}
+	names := strings.Join(flat.Columns(), ", ")
+	require.Equal(t, `INSERT INTO "s"."t" (`+names+") ROWS ON CONFLICT (task_id) DO NOTHING", all.insert("ROWS"))
 	for in, want := range map[string]any{"": nil, "x": "x", "a\x00b": "a\uFFFDb", "\xff": "\uFFFD", "☃": "☃"} {
 		require.Equal(t, want, columns[5].value(&flat.Row{Prompt: in}), fmt.Sprintf("%q", in))
 	}

@@ -26,11 +26,11 @@ const (
 type postgres struct {
 	conn    *pgx.Conn
 	key     string
-	insert  string
+	table   table
 	charset charset
 }
 
-func openPostgres(ctx context.Context, t *sink.Target, d *sink.Definition, password string) (sinkactor.Destination, error) {
+func (p Policy) openPostgres(ctx context.Context, t *sink.Target, d *sink.Definition, password string) (sinkactor.Destination, error) {
 	q := url.Values{"application_name": {"autoglm"}}
 	for name, v := range t.Params {
 		q[name] = v
@@ -53,11 +53,11 @@ func openPostgres(ctx context.Context, t *sink.Target, d *sink.Definition, passw
 	if err != nil {
 		return nil, refusedByPostgres(t.Host, err)
 	}
-	p := &postgres{conn: conn, key: t.Host + "/" + t.Path, insert: insertPostgres(d.Table), charset: charset{}}
-	if err := p.prepare(ctx, d.Table); err != nil {
-		return nil, errFirst(refusedByPostgres(p.key, err), p.Close())
+	pg := &postgres{conn: conn, key: t.Host + "/" + t.Path, table: p.newTable(d.Name, d.Table), charset: charset{}}
+	if err := pg.prepare(ctx, d.Table); err != nil {
+		return nil, errFirst(refusedByPostgres(pg.key, err), pg.Close())
 	}
-	return p, nil
+	return pg, nil
 }
 
 // prepare makes the table, unless it is there: CREATE TABLE wants a right that a role which only inserts need not have.
@@ -70,17 +70,35 @@ func (p *postgres) prepare(ctx context.Context, table string) error {
 	return err
 }
 
-func insertPostgres(table string) string {
-	arrays := make([]string, len(columns))
-	for i, c := range columns {
-		typ, _, _ := strings.Cut(c.postgres, " ")
-		arrays[i] = fmt.Sprintf("$%d::%s[]", i+1, typ)
+func (*postgres) typeOf(c *column) string {
+	typ, _, _ := strings.Cut(c.postgres, " ")
+	return typ
+}
+
+func (p *postgres) describe(ctx context.Context) (map[string]string, error) {
+	const query = `SELECT attname::text, CASE
+		WHEN attnotnull OR atthasdef OR NOT has_column_privilege(attrelid, attnum, 'INSERT')
+			OR EXISTS (SELECT 1 FROM pg_constraint WHERE conrelid = attrelid AND attnum = ANY (conkey)) THEN ''
+		ELSE replace(format_type(atttypid, atttypmod), 'timestamp with time zone', 'timestamptz') END
+		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped`
+	rows, err := p.conn.Query(ctx, query, p.table.name)
+	if err != nil {
+		return nil, err
 	}
-	return "INSERT INTO " + quoted(table) + " (" + names() + ") SELECT * FROM unnest(" + strings.Join(arrays, ", ") + ") ON CONFLICT (task_id) DO NOTHING"
+	defer rows.Close()
+	return scanTypes(rows)
+}
+
+// alter waits only briefly for its lock, because all new queries of the table wait behind it. The
+// two statements form one transaction.
+func (p *postgres) alter(ctx context.Context, statement string) error {
+	_, err := p.conn.Exec(ctx, "SET LOCAL lock_timeout = '2s'; "+statement)
+	return err
 }
 
 // Write inserts the rows that are not there. Characters that the database's encoding lacks are escaped.
 func (p *postgres) Write(ctx context.Context, _ string, batch []sinkactor.Item) error {
+	p.table.update(ctx, p)
 	err := p.write(ctx, batch)
 	if sqlState(err) == untranslatable {
 		if err = p.charset.learn(ctx, p.conn.PgConn(), p.charset.unknown(batch)); err == nil {
@@ -94,17 +112,17 @@ func (p *postgres) Write(ctx context.Context, _ string, batch []sinkactor.Item) 
 }
 
 func (p *postgres) write(ctx context.Context, batch []sinkactor.Item) error {
-	args := make([]any, len(columns))
-	for i, c := range columns {
-		args[i] = p.arrayOf(c, batch)
+	args, arrays := make([]any, len(p.table.written)), make([]string, len(p.table.written))
+	for i, c := range p.table.written {
+		args[i], arrays[i] = p.arrayOf(c, batch), fmt.Sprintf("$%d::%s[]", i+1, p.typeOf(&c))
 	}
-	_, err := p.conn.Exec(ctx, p.insert, args...)
+	_, err := p.conn.Exec(ctx, p.table.insert("SELECT * FROM unnest("+strings.Join(arrays, ", ")+")"), args...)
 	return err
 }
 
 // arrayOf is a column of the batch as one parameter.
 func (p *postgres) arrayOf(c column, batch []sinkactor.Item) any {
-	switch typ, _, _ := strings.Cut(c.postgres, " "); typ {
+	switch p.typeOf(&c) {
 	case "bigint":
 		return array(c, batch, func(v any) int64 { return v.(int64) })
 	case "timestamptz":

@@ -24,10 +24,10 @@ const timeText = "2006-01-02T15:04:05.000000Z"
 
 // sqlite inserts each batch in one transaction. A row that is there stays as it is.
 type sqlite struct {
-	db     *sql.DB
-	path   string
-	file   os.FileInfo // of the file that is open
-	insert string
+	db    *sql.DB
+	path  string
+	file  os.FileInfo // of the file that is open
+	table table
 }
 
 func (p Policy) openSQLite(ctx context.Context, t *sink.Target, d *sink.Definition) (sinkactor.Destination, error) {
@@ -56,8 +56,31 @@ func (p Policy) openSQLite(ctx context.Context, t *sink.Target, d *sink.Definiti
 	if err != nil {
 		return nil, errFirst(unavailable(path, err), db.Close())
 	}
-	marks := strings.TrimSuffix(strings.Repeat("?, ", len(columns)), ", ")
-	return &sqlite{db: db, path: path, file: file, insert: "INSERT INTO " + quoted(d.Table) + " (" + names() + ") VALUES (" + marks + ") ON CONFLICT (task_id) DO NOTHING"}, nil
+	return &sqlite{db: db, path: path, file: file, table: p.newTable(d.Name, d.Table)}, nil
+}
+
+func (*sqlite) typeOf(c *column) string {
+	typ, _, _ := strings.Cut(c.sqlite, " ")
+	return typ
+}
+
+func (s *sqlite) describe(ctx context.Context) (map[string]string, error) {
+	const query = `SELECT lower(name), iif("notnull" OR hidden OR dflt_value IS NOT NULL, '', type) FROM pragma_table_xinfo(?)`
+	rows, err := s.db.QueryContext(ctx, query, strings.Trim(s.table.name, `"`))
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	return scanTypes(rows)
+}
+
+func (s *sqlite) alter(ctx context.Context, statement string) error {
+	_, err := s.db.ExecContext(ctx, statement)
+	return err
+}
+
+func (s *sqlite) insert() string {
+	return s.table.insert("VALUES (?" + strings.Repeat(", ?", len(s.table.written)-1) + ")")
 }
 
 // follow resolves the links of a path and checks again where it leads: SQLite opens by name, and files beside it.
@@ -86,6 +109,7 @@ func (s *sqlite) Write(ctx context.Context, _ string, batch []sinkactor.Item) er
 	if now, err := os.Stat(s.path); err != nil || !os.SameFile(now, s.file) {
 		return fault.New(fault.Unavailable, "sink.write", s.path, "the file was moved or deleted while it was open; it will be opened again")
 	}
+	s.table.update(ctx, s)
 	if err := s.write(ctx, batch); err != nil {
 		return refusedByFiles(s.path, err)
 	}
@@ -100,7 +124,7 @@ func (s *sqlite) try(ctx context.Context) error {
 		return refusedByFiles(s.path, err)
 	}
 	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
-	stmt, err := tx.PrepareContext(ctx, s.insert)
+	stmt, err := tx.PrepareContext(ctx, s.insert())
 	if err == nil {
 		err = stmt.Close()
 	}
@@ -124,14 +148,14 @@ func (s *sqlite) write(ctx context.Context, batch []sinkactor.Item) error {
 		return err
 	}
 	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
-	stmt, err := tx.PrepareContext(ctx, s.insert)
+	stmt, err := tx.PrepareContext(ctx, s.insert())
 	if err != nil {
 		return err
 	}
 	defer stmt.Close()
-	args := make([]any, len(columns))
+	args := make([]any, len(s.table.written))
 	for i := range batch {
-		for n, c := range columns {
+		for n, c := range s.table.written {
 			args[n] = c.value(&batch[i].Row)
 			if at, ok := args[n].(time.Time); ok {
 				args[n] = at.Format(timeText)

@@ -29,6 +29,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/sink/dest"
+	"github.com/open-autoglm/autoglm/actors/sink/internal/pgtest"
 	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/task/result"
@@ -133,28 +134,27 @@ func inSQLite(t *testing.T) place {
 	return p
 }
 
-func inPostgres(t *testing.T) place { return inServer(startPostgres(t)) }
+func inPostgres(t *testing.T) place { return inServer(t, pgtest.New(t, secretValue)) }
 
 // inLatin1 is a database that lacks most characters.
 func inLatin1(t *testing.T) place {
-	s := startPostgres(t)
-	s.create("latin", "LATIN1")
-	p := inServer(s)
+	s := pgtest.New(t, secretValue)
+	s.Create("latin", "LATIN1")
+	p := inServer(t, s)
 	p.instead = map[string]string{"zero \x00 byte": `zero \ufffd byte`, "no UTF-8 \xff": `no UTF-8 \ufffd`, "雪 ☃ 🎿": `\u96ea \u2603 \ud83c\udfbf`}
 	return p
 }
 
-func inServer(s *pgServer) place {
-	t := s.t
-	p := place{url: s.url, secret: secretName, policy: dest.Policy{Allow: []string{"127.0.0.1"}, Env: env}, stop: s.stop, start: s.start}
+func inServer(t *testing.T, s *pgtest.Server) place {
+	p := place{url: s.URL, secret: secretName, policy: dest.Policy{Allow: []string{"127.0.0.1"}, Env: env}, stop: s.Stop, start: s.Start}
 	p.cut = func() {
-		c := s.connect()
+		c := s.Connect()
 		defer c.Close(context.Background())
 		_, err := c.Exec(context.Background(), "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'autoglm'")
 		require.NoError(t, err)
 	}
 	p.read = func() []flat.Row {
-		c := s.connect()
+		c := s.Connect()
 		defer c.Close(context.Background())
 		rows, err := c.Query(context.Background(), "SELECT task_id, state, coalesce(prompt, ''), coalesce(answer, ''), created_at, ended_at, attempts, coalesce(metadata, '') FROM autoglm_results")
 		require.NoError(t, err)

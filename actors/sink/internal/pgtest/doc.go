@@ -1,0 +1,2 @@
+// Package pgtest starts a PostgreSQL server on loopback for the tests of sinks.
+package pgtest
