@@ -20,6 +20,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool"
+	"github.com/open-autoglm/autoglm/actors/tool/httptool"
 	"github.com/open-autoglm/autoglm/persistence/persisttest"
 )
 
@@ -50,7 +51,7 @@ func (w *workshop) times(key string) int {
 func (w *workshop) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	w.mu.Lock()
-	key := r.Header.Get(tool.KeyHeader)
+	key := r.Header.Get(httptool.KeyHeader)
 	w.asked[key]++
 	nth := w.asked[key]
 	w.left--
@@ -77,9 +78,9 @@ func (w *workshop) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 
 // tools runs HTTP tools, also of this machine.
 func tools(t *testing.T, n int) actors.Engine {
-	h := tool.NewHTTP(egress.Policy{AllowLoopback: true})
+	h := httptool.NewHTTP(egress.Policy{AllowLoopback: true})
 	t.Cleanup(h.Close)
-	return actors.Engine{Engine: h, Endpoints: []string{task.EndpointTool}, Concurrency: n}
+	return actors.Engine{Engine: tool.NewEngine(task.ToolHTTP, h), Endpoints: []string{task.EndpointTool}, Concurrency: n}
 }
 
 func named(name string, models ...string) actors.Engine {
@@ -108,7 +109,7 @@ func TestEachStepGoesToItsModel(t *testing.T) {
 		for _, x := range r.Attempts {
 			engines = append(engines, x.Engine)
 		}
-		require.Equal(t, []string{"small-a", "large-b", tool.HTTPName, "small-a", "small-a"}, engines)
+		require.Equal(t, []string{"small-a", "large-b", "tools-http", "small-a", "small-a"}, engines)
 		require.Equal(t, "two after one", r.Answers[1].Text)
 		require.Equal(t, `{"length":24,"said":"{\"text\":\"two after one\"}"}`, r.Answers[2].Text)
 		require.Equal(t, "four of 24", r.Answers[3].Text)

@@ -11,7 +11,6 @@ import (
 	"github.com/open-autoglm/autoglm/actors/pipeline/dispatch"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
-	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -68,15 +67,14 @@ func (n *Node) use(c *Config) error {
 			return err
 		}
 	}
+	if err := n.configureTools(&c.Tools); err != nil {
+		return err
+	}
 	n.adopt(c)
 	n.budget.SetLimits(retryLimits(c))
 	n.sys.SetPolicy(n.policy(c))
 	n.sys.SetIdleAfter(c.Task.AsleepAfter)
-	n.sys.ResizeEngine(tool.HTTPName, c.Tools.HTTPConcurrency, spare(c.Tools.HTTPConcurrency))
-	n.sys.ResizeEngine(tool.WasmName, wasmSlots(c), spare(wasmSlots(c)))
-	if n.wasm != nil {
-		n.wasm.SetMemoryMax(c.Tools.MemoryMaxMiB())
-	}
+	n.resizeTools()
 	n.svc.Set(taskSettings(c))
 	n.poster.SetTimeout(c.Callback.Timeout)
 	n.calls.SetMax(c.Callback.InFlight)
@@ -110,7 +108,7 @@ func retryLimits(c *Config) taskactor.Limits {
 }
 
 func taskSettings(c *Config) taskservice.Settings {
-	return taskservice.Settings{DefaultModel: c.DefaultModel(), TimeoutMax: c.Task.TimeoutMax, WasmMemory: c.Tools.MemoryMaxMiB()}
+	return taskservice.Settings{DefaultModel: c.DefaultModel(), TimeoutMax: c.Task.TimeoutMax}
 }
 
 func fetchLimits(c *Config) fetch.Limits {

@@ -69,7 +69,7 @@ func inForce(t testing.TB, n *Node) map[string]string {
 		path      string
 	}{
 		"tasks": {n.sys, "tasks.current"}, "retries": {n.budget, "limits"}, "idle": {n.sys.Shards, "idle"},
-		"data": {n.fetcher, "limits"}, "rules": {n.svc.Service, "settings"}, "wasm": {n.wasm, "memoryMax"},
+		"data": {n.fetcher, "limits"}, "rules": {n.svc.Service, "settings"}, "tools": {&n.toolHost, "settings"},
 		"callbacks": {n.calls, "slots.most"}, "callback timeout": {n.poster, "timeout"},
 		"file size": {n.files, "bytesMax"}, "file progress": {n.files, "progress"}, "stale files": {n.janitor, "staleAfter"},
 		"batches": {n.batches, "o.tuned"}, "batch drivers": {n.batches, "jobs.room.most"}, "retention": {n.sweeper, "keep"},
@@ -92,7 +92,7 @@ func inForce(t testing.TB, n *Node) map[string]string {
 	_, giveUp := n.callAgain(5, fault.New(fault.Unavailable, "test", "", "down"))
 	add("gives up after 5 callbacks", giveUp)
 	for _, e := range n.sys.Engines() {
-		if e.Name == tool.HTTPName || e.Name == tool.WasmName {
+		if tool.IsEngine(e.Name) {
 			add(e.Name, e.Limit)
 		}
 	}

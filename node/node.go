@@ -77,9 +77,9 @@ type Node struct {
 	keys      *seal.Keys         // nil: nothing is sealed
 	store     persistence.Store
 	table     *engines.Table
-	id        string     // its name; from Start on
-	tools     int        // engines of tools
-	wasm      *tool.Wasm // nil: there are no modules
+	id        string // its name; from Start on
+	tools     int    // engines of tools
+	toolHost  tool.Host
 	budget    *taskactor.Budget
 	api       *api.Server // nil until all else works; under applying
 	fetcher   *fetch.Fetcher
@@ -231,6 +231,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 			return err
 		}
 		n.member = member.New(member.Options{Discover: n.seeds, Cluster: n.cfg.Cluster, Dir: n.cfg.DataDir, Version: n.version, Keys: n.keys, Newer: func(what string) { n.meter.Newer.WithLabelValues(what).Inc() },
+			Tools: addedTools(),
 			Waits: n.waitsOn, Engines: func() int { return len(n.Engines()) + n.tools }, Fatal: n.fatal, Now: n.now, Log: n.log})
 		if err = n.member.Start(ctx); err == nil {
 			n.discovery.announce(n.member, n.apiURL)
@@ -307,6 +308,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.openSchedules()
 	n.openRetention()
 	n.openRevisions(saved)
+	n.toolHost.Provide(n.svc, n.files, n.batches, n.fetcher, n.sys)
 	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper}
 	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind()); err != nil {
 		return err

@@ -2,13 +2,22 @@ package node
 
 import (
 	"cmp"
+	"context"
+	"math"
 	"runtime"
+	"slices"
+	"strings"
 
 	"github.com/open-autoglm/autoglm/actors"
 	"github.com/open-autoglm/autoglm/actors/outbound/egress"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/node/config"
+	"github.com/open-autoglm/autoglm/node/member"
+
+	// The kinds of tools, one line for each. See package tool.
+	_ "github.com/open-autoglm/autoglm/actors/tool/httptool" // http
+	_ "github.com/open-autoglm/autoglm/actors/tool/wasmtool" // wasm
 )
 
 const (
@@ -24,26 +33,78 @@ func spare(slots int) int {
 	return max(slots/spareOf, 1)
 }
 
-func wasmSlots(c *Config) int { return cmp.Or(c.Tools.WasmConcurrency, runtime.NumCPU()) }
+// configureTools passes the settings to the tools.
+func (n *Node) configureTools(c *config.ToolsConfig) error {
+	nets, err := config.ParseNets("tools.allowed_nets", c.AllowedNets)
+	if err != nil {
+		return err
+	}
+	n.toolHost.Configure(tool.Settings{Egress: egress.Policy{AllowPrivate: c.AllowPrivate, Allow: nets},
+		HTTPConcurrency: c.HTTPConcurrency, WasmDir: c.WasmDir, WasmConcurrency: c.WasmConcurrency, WasmMemoryMax: c.MemoryMaxMiB()})
+	return nil
+}
+
+// toolSlots returns the number of parallel calls of a kind on this node.
+func (n *Node) toolSlots(k tool.Kind) int {
+	slots := 0
+	if k.Slots != nil {
+		slots = k.Slots(n.toolHost.Settings())
+	}
+	return cmp.Or(slots, runtime.NumCPU())
+}
 
 // startTools makes what runs the tools of steps here: engines of their own, beside those of the table.
 func (n *Node) startTools() (all []actors.Engine, err error) {
-	c := n.settings().Tools
-	nets, err := config.ParseNets("tools.allowed_nets", c.AllowedNets)
-	if err != nil {
+	if err := n.configureTools(&n.settings().Tools); err != nil {
 		return nil, err
 	}
-	if c.HTTPConcurrency > 0 {
-		h := tool.NewHTTP(egress.Policy{AllowPrivate: c.AllowPrivate, Allow: nets})
-		n.stops = append(n.stops, h.Close)
-		all = append(all, actors.Engine{Engine: h, Endpoints: []string{task.EndpointTool}, Concurrency: c.HTTPConcurrency, Spare: spare(c.HTTPConcurrency)})
-	}
-	if c.WasmDir != "" {
-		n.wasm = tool.NewWasm(c.WasmDir, tool.WithMemoryMax(c.MemoryMaxMiB()))
-		n.stops = append(n.stops, n.wasm.Close)
-		slots := wasmSlots(n.settings())
-		all = append(all, actors.Engine{Engine: n.wasm, Endpoints: []string{task.EndpointTool}, Concurrency: slots, Spare: spare(slots)})
+	for _, k := range tool.Kinds() {
+		runner, err := k.Open(&n.toolHost)
+		if err != nil {
+			return nil, err
+		}
+		if runner == nil {
+			continue
+		}
+		n.stops = append(n.stops, runner.Close)
+		slots := n.toolSlots(k)
+		all = append(all, actors.Engine{Engine: tool.NewEngine(k.Name, runner), Endpoints: []string{task.EndpointTool},
+			Concurrency: slots, Spare: spare(slots)})
 	}
 	n.tools = len(all)
 	return all, nil
+}
+
+// resizeTools applies the settings of configureTools to the running engines.
+func (n *Node) resizeTools() {
+	for _, k := range tool.Kinds() {
+		slots := n.toolSlots(k)
+		n.sys.ResizeEngine(tool.EngineName(k.Name), slots, spare(slots))
+	}
+}
+
+// addedTools returns the value of members.Member.Tools for this program.
+func addedTools() string {
+	var names []string
+	for _, k := range task.AddedToolKinds() {
+		names = append(names, k.Name)
+	}
+	return strings.Join(names, " ")
+}
+
+// admitTool refuses a step that a live node cannot read, or that its kind does not admit.
+func (n *Node) admitTool(ctx context.Context, field string, t task.Tool) error {
+	if n.member != nil && !task.IsStepField(t.Kind()) {
+		if err := toolGate(n.svc.members(), t.Kind()); err != nil {
+			return err
+		}
+	}
+	return n.toolHost.Admit(ctx, field, t)
+}
+
+// toolGate refuses an added kind of tool while a live node has not announced it. Such a node could
+// become the owner of the task, or claim one of its other steps.
+func toolGate(all []member.Known, kind string) error {
+	lacking := slices.DeleteFunc(slices.Clone(all), func(m member.Known) bool { return slices.Contains(strings.Fields(m.Tools), kind) })
+	return member.VersionGate(lacking, math.MaxInt, "a step of the kind "+kind) // No feature level replaces the kind.
 }

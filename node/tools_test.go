@@ -14,7 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/cluster/members"
 	"github.com/open-autoglm/autoglm/node/api/wire"
+	"github.com/open-autoglm/autoglm/node/member"
 )
 
 // TestToolsOfANode: by the API, each kind of step, and what is refused.
@@ -31,7 +33,8 @@ func TestToolsOfANode(t *testing.T) {
 	c.Engines = []EngineConfig{{URL: EngineEcho, Name: "one", Models: []string{"glm"}}, {URL: EngineEcho, Name: "two", Models: []string{"large"}}}
 	c.Tools.AllowedNets = []string{"127.0.0.1"}
 	c.Tools.WasmDir, c.Tools.WasmMemoryMax = t.TempDir(), 128<<20
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", filepath.Join(c.Tools.WasmDir, "score.wasm"), "../actors/tool/testdata/module")
+	const source = "../actors/tool/wasmtool/testdata/module"
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", filepath.Join(c.Tools.WasmDir, "score.wasm"), source)
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0", "GOFLAGS=")
 	said, err := build.CombinedOutput()
 	require.NoError(t, err, string(said))
@@ -110,4 +113,13 @@ func TestATenantLeavesSlotsOfTools(t *testing.T) {
 			require.Equal(t, want, e.Spare, "%s, of %d", e.Engine.Name(), slots)
 		}
 	}
+}
+
+func TestAnAddedKindOfToolNeedsAllLiveNodes(t *testing.T) {
+	peer := func(name, tools string, alive bool) member.Known {
+		return member.Known{Member: members.Member{Name: name, Version: "v1", Tools: tools}, Alive: alive}
+	}
+	all := []member.Known{peer("new", "search sql", true), peer("old", "search sqlite", true), peer("down", "", false)}
+	require.NoError(t, toolGate(all, "search"))
+	require.Regexp(t, `a step of the kind sql is not supported by these nodes: old \(v1\)($|[^,])`, toolGate(all, "sql"))
 }

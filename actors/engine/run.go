@@ -71,7 +71,7 @@ func (r *Runner) Prepare(ctx context.Context, models []string, w *task.Work) (*R
 	a.Part = ask.Part
 	model := modelOf(w.Record.Lane().Model, models)
 	if ask.Tool != nil {
-		ask.Tool.Key = task.ToolKey(w.ID, ask.Tool.Question)
+		ask.Tool.Key, ask.Tool.Tenant = task.ToolKey(w.ID, ask.Tool.Question), tenant.Of(w.ID)
 		return &Request{Model: model, Tool: ask.Tool, Trace: w.Record.Trace}, a, nil
 	}
 	return &Request{

@@ -39,13 +39,16 @@ func (r *Record) Conversation() []Message {
 	}
 	a, err := r.ask(nil, false)
 	if err != nil {
-		return nil // only rendering fails
+		return nil // The task has an unknown kind of tool.
 	}
 	return a.Messages
 }
 
 func (r *Record) ask(data *string, rendered bool) (Ask, error) {
 	s := r.Spec
+	if err := s.checkToolKinds("task.ask"); err != nil {
+		return Ask{}, err
+	}
 	at, past := s.walk(r.Answers)
 	a := Ask{DataAt: -1, MaxTokens: s.MaxTokens, Temperature: s.Temperature, Format: s.formatAt(at),
 		ReasoningEffort: s.ReasoningEffort, Params: s.Params}

@@ -41,6 +41,26 @@ func (s *Spec) checkTemplates() (work int, err error) {
 	return work + c.used.work, nil
 }
 
+// stepText is one template of a step.
+type stepText struct {
+	field string // behind the step's
+	text  string
+	more  map[string]any // of the root, beside what all templates see, with made-up values
+}
+
+// templates are all that the step has.
+func (s *TaskStep) templates() (all []stepText) {
+	switch {
+	case s.tool():
+		t := s.tools()[0]
+		return findTemplates(t, "."+t.Kind()).found
+	case s.Map != nil:
+		return []stepText{{".map.prompt", s.Map.Prompt, map[string]any{"part": sampleText, "index": 0, "of": 1}},
+			{".reduce.prompt", s.Reduce.Prompt, map[string]any{"parts": []string{sampleText, sampleText}}}}
+	}
+	return []stepText{{".prompt", s.Prompt, nil}}
+}
+
 // parseWork is the work of parsing a byte of a template, in bytes as RenderWork counts them.
 const parseWork = 128
 

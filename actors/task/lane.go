@@ -6,14 +6,9 @@ import (
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 
-// EndpointTool is where tools are run: an endpoint of nodes, in no API. Its models are ToolHTTP and the modules, see ToolWasm.
+// EndpointTool is where tools are run: an endpoint of nodes, in no API. Its models are the kinds of
+// tools and their targets; see Tool.Queue.
 const EndpointTool = "tool"
-
-// ToolHTTP is the model of HTTP tools.
-const ToolHTTP = "http"
-
-// ToolWasm is the model of a WASM module, by its name or as sha256:HEX.
-func ToolWasm(module string) string { return "wasm:" + module }
 
 // Lane is the lot, without a tenant, that the next question waits in: its step's, else the task's.
 func (r *Record) Lane() Lot {
@@ -29,10 +24,9 @@ func (s *Spec) laneAt(at place, own Lot) Lot {
 	step := s.step(at.question)
 	switch {
 	case step == nil:
-	case step.HTTP != nil:
-		return Lot{ToolHTTP, EndpointTool, own.Tenant}
-	case step.Wasm != nil:
-		return Lot{ToolWasm(step.Wasm.Module), EndpointTool, own.Tenant}
+	case step.tool():
+		model, _ := toolQueue(step.tools()[0])
+		return Lot{model, EndpointTool, own.Tenant}
 	case step.Map != nil && at.part.Level == 0 && step.Map.Model != "":
 		own.Model = step.Map.Model
 	case step.Model != "":
@@ -81,10 +75,9 @@ func (s *Spec) Lanes(model string) (all []Wanted) {
 			l := s.laneAt(place{question: q, part: Part{Level: level}}, own)
 			switch {
 			case step == nil || l == own:
-			case step.HTTP != nil:
-				field = s.fieldOf(q) + ".http"
-			case step.Wasm != nil:
-				field = s.fieldOf(q) + ".wasm.module"
+			case step.tool():
+				_, path := toolQueue(step.tools()[0])
+				field = s.fieldOf(q) + path
 			case level == 0 && step.Map != nil && step.Map.Model != "":
 				field = s.fieldOf(q) + ".map.model"
 			default:
@@ -99,10 +92,8 @@ func (s *Spec) Lanes(model string) (all []Wanted) {
 // Name says which lot it is, as people read it.
 func (l Lot) Name() string {
 	switch {
-	case l.Endpoint == EndpointTool && l.Model == ToolHTTP:
-		return "HTTP tools"
 	case l.Endpoint == EndpointTool:
-		return fmt.Sprintf("WASM module %q", l.Model[min(len(l.Model), len(ToolWasm(""))):])
+		return toolTitle(l.Model)
 	case l.Model == AnyModel:
 		return "any model"
 	}

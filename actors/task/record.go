@@ -268,6 +268,9 @@ func (r Record) Apply(f Fact) (Record, error) {
 		if f.Spec == nil {
 			return r, fault.New(fault.Corrupt, "task.apply", "", "submitted without a spec")
 		}
+		if err := f.Spec.checkToolKinds("task.apply"); err != nil {
+			return r, err
+		}
 		r.Spec, r.Model, r.Trace, r.Line, r.Fair, r.Dated, r.CreatedAt = f.Spec, f.Model, f.Trace, f.Line, f.Fair, f.Dated, f.At
 		r.TraceState, r.Baggage = f.TraceState, f.Baggage
 		r.AtOnce = f.Spec.NotBefore == nil // whether one that is given is past, the owner's clock says

@@ -30,6 +30,9 @@ func fillRandomly(t *testing.T, r *rand.Rand, v reflect.Value) {
 	case *time.Time:
 		*p = time.Unix(r.Int64N(1<<33), r.Int64N(3)*r.Int64N(5e8)).In(time.FixedZone("", 1800*(r.IntN(9)-4)))
 		return
+	case *Tool:
+		*p = &unknownTool{"other", json.RawMessage(`{ "a": "<" }`)}
+		return
 	case *json.RawMessage:
 		*p = json.RawMessage([]string{"", `{ "a": "<" }`, "null"}[r.IntN(3)])
 		return

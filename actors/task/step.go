@@ -49,6 +49,8 @@ type TaskStep struct {
 
 	ReasoningEffort string                     `json:"reasoning_effort,omitempty" doc:"Reasoning effort for this step, instead of that of the task." enum:"none,minimal,low,medium,high,xhigh,max"`
 	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of the request. Each replaces the task's field of the same name."`
+
+	Tool Tool `json:"-"` // a tool of a kind of RegisterTool; its JSON field has the name of the kind
 }
 
 // Map asks the same of every part of the data.
@@ -77,10 +79,21 @@ func (s *TaskStep) plain() bool { return s.Prompt == "" && s.Map == nil && !s.to
 
 // MarshalJSON writes the form that was read. Nothing is escaped for HTML: the encoder around does that if it is to be.
 func (s TaskStep) MarshalJSON() ([]byte, error) {
-	var v any = s.Text
-	if !s.plain() {
-		v = stepObject(s)
+	if s.plain() {
+		return encodeUnescaped(s.Text)
 	}
+	b, err := encodeUnescaped(stepObject(s))
+	if err != nil || s.Tool == nil {
+		return b, err
+	}
+	tool, err := encodeUnescaped(s.Tool)
+	if err != nil {
+		return nil, err
+	}
+	return WithField(b, s.Tool.Kind(), tool)
+}
+
+func encodeUnescaped(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
@@ -89,6 +102,7 @@ func (s TaskStep) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON takes both forms. A field that it does not know is refused, in a journal too: the step would be another one without it.
+// Only a tool of an unknown kind is kept, and refused later; see unknownTool.
 func (s *TaskStep) UnmarshalJSON(b []byte) error {
 	*s = TaskStep{}
 	if len(b) == 0 || b[0] != '{' {
@@ -97,9 +111,16 @@ func (s *TaskStep) UnmarshalJSON(b []byte) error {
 		}
 		return nil
 	}
+	if err := decodeStrictly(b, (*stepObject)(s)); err != nil {
+		return s.unmarshalWithTool(b, err)
+	}
+	return nil
+}
+
+func decodeStrictly(b []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
-	return d.Decode((*stepObject)(s))
+	return d.Decode(into)
 }
 
 // asksFirst tells whether the task asks something before its steps.
@@ -138,14 +159,8 @@ func (s *Spec) NewForm() bool {
 // size is the bytes that count against PromptMax: all that a client may make long.
 func (s *TaskStep) size() int {
 	n := len(s.Text) + len(s.Prompt) + len(s.System) + len(s.Format) + paramsSize(s.Params)
-	if h := s.HTTP; h != nil {
-		n += len(h.URL) + len(h.Body)
-		for k, v := range h.Headers {
-			n += len(k) + len(v)
-		}
-	}
-	if s.Wasm != nil {
-		n += len(s.Wasm.Module) + len(s.Wasm.Function) + len(s.Wasm.Input)
+	for _, t := range s.tools() {
+		n += t.Size()
 	}
 	if s.Map != nil {
 		n += len(s.Map.Prompt) + len(s.Map.Format)
@@ -160,14 +175,8 @@ func (s *TaskStep) size() int {
 func (s *TaskStep) jsonSize() int {
 	n := textSize(s.Text) + textSize(s.Name) + textSize(s.Prompt) + textSize(s.System) + textSize(s.Model) + len(s.Format) + 8*sizePart
 	n += paramsJSONSize(s.ReasoningEffort, s.Params)
-	if h := s.HTTP; h != nil {
-		n += textSize(h.Method) + textSize(h.URL) + len(h.Body) + 2*sizePart + len(h.RetryOn)*sizePart/4
-		for k, v := range h.Headers {
-			n += textSize(k) + textSize(v) + sizePart
-		}
-	}
-	if w := s.Wasm; w != nil {
-		n += textSize(w.Module) + textSize(w.Function) + len(w.Input) + 3*sizePart
+	for _, t := range s.tools() {
+		n += toolJSONSize(t)
 	}
 	if m := s.Map; m != nil {
 		n += textSize(m.Over) + textSize(m.Split.By) + textSize(m.Prompt) + textSize(m.Model) + len(m.Format) + 4*sizePart
@@ -189,7 +198,7 @@ func (s *Spec) validateSteps() error {
 		}
 		if step.plain() {
 			if step.Text == "" {
-				return bad("", "is empty: use text, or an object with prompt, map, http or wasm")
+				return bad("", "is empty: use text, or an object with %s", stepForms("or"))
 			}
 			continue
 		}

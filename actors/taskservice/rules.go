@@ -2,13 +2,11 @@ package taskservice
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
-	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -85,9 +83,9 @@ func (s *Service) mayRun(ctx context.Context, spec *task.Spec, check *checker) e
 	if err := spec.MayRead(tenant.From(ctx)); err != nil {
 		return err
 	}
-	for i, step := range spec.Steps {
-		if step.Wasm != nil {
-			if err := tool.CheckMemory(fmt.Sprintf("steps[%d].wasm.memory_mb", i), step.Wasm.MemoryMB, s.settings.Load().WasmMemory); err != nil {
+	if s.o.Tool != nil {
+		for field, t := range spec.Tools() {
+			if err := s.o.Tool(ctx, field, t); err != nil {
 				return err
 			}
 		}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
+	"github.com/open-autoglm/autoglm/actors/tool"
+	_ "github.com/open-autoglm/autoglm/actors/tool/wasmtool"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -22,7 +24,9 @@ func TestRules(t *testing.T) {
 			return nil
 		}
 	}
-	s := New(Options{Settings: Settings{TimeoutMax: time.Hour, WasmMemory: 64, DefaultModel: "glm"},
+	host := new(tool.Host)
+	host.Configure(tool.Settings{WasmMemoryMax: 64})
+	s := New(Options{Settings: Settings{TimeoutMax: time.Hour, DefaultModel: "glm"}, Tool: host.Admit,
 		DataURL: refuse("data_url"), CallbackURL: refuse("callback_url")})
 	check := &checker{ctx: t.Context(), s: s, asked: true, known: Served{{Models: []string{"glm"}, Endpoints: []string{task.EndpointChat}}, {Models: []string{"http"}, Endpoints: []string{task.EndpointTool}}}}
 	http := task.TaskStep{HTTP: &task.HTTPTool{URL: "http://h/"}}

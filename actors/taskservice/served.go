@@ -132,7 +132,7 @@ func (v Served) warning(lane task.Lot) string {
 
 // checkTool says whether a node runs such tools.
 func (v Served) checkTool(field, model string) error {
-	var modules []string
+	var served []string
 	for _, e := range v {
 		if !e.tool() {
 			continue
@@ -140,22 +140,11 @@ func (v Served) checkTool(field, model string) error {
 		if e.model(model) {
 			return nil
 		}
-		for _, m := range e.Models {
-			if name, ok := strings.CutPrefix(m, task.ToolWasm("")); ok && name != "" && !strings.HasPrefix(name, "sha256:") {
-				modules = append(modules, name)
-			}
-		}
+		served = append(served, e.Models...)
 	}
 	l := task.Lot{Model: model, Endpoint: task.EndpointTool}
 	err := fault.New(fault.Invalid, "task.validate", field, "needs %s, which is not available on any node", l.Name())
-	slices.Sort(modules)
-	switch modules = slices.Compact(modules); {
-	case model == task.ToolHTTP:
-		return err.WithRemedy("set tools.http_concurrency on a node")
-	case len(modules) > 0:
-		return err.WithRemedy("use one of: %s; or copy the module to the folder tools.wasm_dir of the nodes", strings.Join(modules, ", "))
-	}
-	return err.WithRemedy("copy the module to the folder tools.wasm_dir of the nodes")
+	return err.WithRemedy("%s", task.ToolRemedy(model, served))
 }
 
 // models returns all names, sorted.

@@ -32,13 +32,15 @@ type Options struct {
 	CallbackURL func(url string) error                                         // refuses a URL that may never be called
 	Marks       func(ctx context.Context) ([]retention.Mark, error)            // up to where sinks have written
 	Batch       func(ctx context.Context, id string) (lines uint64, err error) // refuses an id that no batch has
+
+	// Tool refuses a step whose tool the cluster cannot run. field is the path of the tool.
+	Tool func(ctx context.Context, field string, t task.Tool) error
 }
 
 // Settings can change while a Service runs; see Service.Set.
 type Settings struct {
 	DefaultModel string // of tasks that name none
 	TimeoutMax   time.Duration
-	WasmMemory   int // MiB that one call of a module may use; 0: no limit
 }
 
 // Service submits, reads, lists, retries and deletes tasks of the whole cluster. The context names the tenant. Its methods are documented at api.Service.

@@ -1,14 +1,35 @@
-// Package tool hides what a step runs that asks no engine: a request to a URL, or a function of a WASM module.
+// Package tool connects the kinds of tools to a node. A tool is what a step calls instead of an
+// engine. Each kind has one package below this one, like httptool and wasmtool.
 //
-// The decision: a tool is an engine. It has a lane of the queues (endpoint "tool"; its models are "http" and the modules), an inference actor of
-// its own with its own limit, and so claims, leases, attempts, retries, quotas and metrics as models have them, and takes no slot from them.
+// The decision: a tool runs as an engine. It has queues at the endpoint "tool" and its own slots,
+// so claims, leases, retries, quotas and metrics work as they do for models. A failed call says
+// nothing about the next one, so the limit of such an engine does not adapt, and its circuit does
+// not open.
 //
-//	step's templates ─► task.Call ─► HTTP ─► egress policy, each redirect, too ─► body, 2xx only
-//	                            └──► Wasm ─► module by name or SHA-256 ─► stdin ─► sandbox ─► stdout
-//	                                           └─ no files, no network, clocks and random numbers that are the same each time
+//	JSON of a step ─► task.Tool ─► Validate, Kind.Admit ─► journal ─► queue (Tool.Queue)
+//	                                                                     │ claim
+//	output of the step ◄─ Runner.Do ◄─ task.Call ◄─ Tool.Render ◄────────┘
 //
-// What goes wrong becomes a fault.Kind here. It says nothing about the next call, which is to somebody else: so the limit of these engines
-// does not adapt, and their circuit does not open.
+// # Adding a kind
 //
-// Left to others: rendering, and what a step may say (actors/task), when to try again (taskactor.Policy), and which answer keeps to its form (actors/engine).
+// The file example_kind_test.go is a complete example.
+//
+//  1. Create a package below this one. Define a struct with the JSON fields of the step, and
+//     implement [task.Tool] on its pointer. Render puts the arguments into task.Call.Args.
+//  2. Implement [Runner]. For a service of the node, declare an interface and call [Service].
+//  3. Call [Register] in an init function.
+//  4. Add a blank import of the package to node/tools.go.
+//
+// Parsing, the journal, claims, explanations and the OpenAPI document follow from the registration.
+// The structs of http and wasm are in package task instead, because they are part of the Go client.
+//
+// # Older programs
+//
+// Nodes announce their added kinds by gossip, and a task is refused while a live node lacks one of
+// its kinds. A program without the kind can decode and show such a task, but neither replays nor
+// runs it. The fields of a kind are decoded strictly, so a later new field needs a feature level
+// (node/member).
+//
+// Left to others: templates (actors/task), retries (taskactor.Policy), and checking the output
+// against response_format (actors/engine).
 package tool

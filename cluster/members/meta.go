@@ -35,6 +35,7 @@ type meta struct {
 	Lineage  string `json:"g,omitempty"`
 	Keys     string `json:"k,omitempty"`
 	Knows    int    `json:"w,omitempty"`
+	Tools    string `json:"t,omitempty"`
 }
 
 // encodeMeta is TooLarge when the result would not fit, or would not once the member leaves and stops: that has to be said at the end of a process
@@ -42,7 +43,7 @@ type meta struct {
 func encodeMeta(m Member) ([]byte, error) {
 	all := meta{Format: metaFormat, Node: m.Node, Boot: m.Boot, Cluster: m.Cluster, Shards: m.Shards,
 		Founded: m.Founded, Raft: m.Raft, Remote: m.Remote, HTTP: m.HTTP, Zone: m.Zone, Version: m.Version,
-		Engines: m.Engines, Leaving: m.Leaving, Stopping: m.Stopping, Lineage: m.Lineage, Keys: m.Keys, Knows: m.Knows}
+		Engines: m.Engines, Leaving: m.Leaving, Stopping: m.Stopping, Lineage: m.Lineage, Keys: m.Keys, Knows: m.Knows, Tools: m.Tools}
 	b, err := json.Marshal(all)
 	if err != nil {
 		return nil, &fault.Error{Op: "members.meta", Key: m.Name, Kind: fault.Invalid, Err: err}
@@ -73,7 +74,8 @@ func decodeMeta(name string, b []byte) (Member, error) {
 		return Member{}, fault.New(fault.Malformed, "members.meta", name, "format, boot id or cluster is missing")
 	}
 	return Member{Name: name, Node: m.Node, Boot: m.Boot, Cluster: m.Cluster, Shards: m.Shards, Founded: m.Founded,
-		Raft: m.Raft, Remote: m.Remote, HTTP: m.HTTP, Zone: m.Zone, Version: m.Version, Engines: m.Engines, Leaving: m.Leaving, Stopping: m.Stopping, Lineage: m.Lineage, Keys: m.Keys, Knows: m.Knows}, nil
+		Raft: m.Raft, Remote: m.Remote, HTTP: m.HTTP, Zone: m.Zone, Version: m.Version, Engines: m.Engines, Tools: m.Tools,
+		Leaving: m.Leaving, Stopping: m.Stopping, Lineage: m.Lineage, Keys: m.Keys, Knows: m.Knows}, nil
 }
 
 // newer tells whether a program with more keys made b, which decodes.

@@ -112,6 +112,7 @@ func (s *Server) routes(mux *http.ServeMux) error {
 	openai.Describe(api.OpenAPI(), s.openai)
 	describeAccess(api.OpenAPI())
 	openAnswers(api.OpenAPI())
+	describeTools(api.OpenAPI().Components.Schemas)
 	wordsToo(api.OpenAPI())
 
 	var err error

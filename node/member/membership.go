@@ -42,6 +42,7 @@ type Options struct {
 	Cluster config.ClusterConfig
 	Dir     string // data directory
 	Version string
+	Tools   string              // see members.Member
 	Keys    *seal.Keys          // nil: nothing is sealed
 	Newer   func(what string)   // counts what came of a newer version
 	Waits   func(func() string) // says what the node waits for
@@ -136,7 +137,7 @@ func (mb *Membership) Start(ctx context.Context) (err error) {
 	}
 	if mb.list, err = members.Start(members.Options{
 		Self: members.Member{Name: mb.id.Name, Cluster: mb.id.Cluster, Zone: c.Zone, Version: mb.o.Version,
-			Keys: tellKeys(mb.o.Keys), Knows: LevelCurrent},
+			Keys: tellKeys(mb.o.Keys), Knows: LevelCurrent, Tools: mb.o.Tools},
 		Listen: at(0), Advertise: advertise, Keys: mb.id.GossipKeys, Join: c.Seeds(), Discover: mb.o.Discover, Newer: mb.o.Newer, Log: mb.o.Log,
 		LevelMin:   LevelMin,
 		OnConflict: mb.o.Fatal,

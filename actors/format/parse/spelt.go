@@ -87,7 +87,16 @@ func fieldsOf(t reflect.Type) (all []field) {
 			all = append(all, field{name, f.Type})
 		}
 	}
-	return all
+	return append(all, addedFields[t]...)
+}
+
+var addedFields = map[reflect.Type][]field{}
+
+// AddField declares a JSON field that the UnmarshalJSON method of the struct t reads, although t
+// has no such field. It is then checked like the others. Call AddField from an init function.
+func AddField(t reflect.Type, name string, of reflect.Type) {
+	addedFields[t] = append(addedFields[t], field{name, of})
+	shapes.Clear()
 }
 
 // walk goes through JSON, also through what is none: a text that is not valid ends somewhere.

@@ -50,7 +50,8 @@ func full(t testing.TB) task.Record {
 	}
 	step := reflect.ValueOf(spec.Steps[2])
 	for i := range step.NumField() {
-		require.True(t, step.Type().Field(i).Name == "Text" || !step.Field(i).IsZero(), "set TaskStep.%s in everyStep", step.Type().Field(i).Name)
+		name := step.Type().Field(i).Name // Package tool tests the field Tool, with a registered kind.
+		require.True(t, name == "Text" || name == "Tool" || !step.Field(i).IsZero(), "set TaskStep.%s in everyStep", name)
 	}
 	return r
 }

@@ -86,7 +86,7 @@ func checkEnginesOf(v *wire.Cluster) (found []Finding) {
 	var plans []Finding
 	for _, n := range v.Members {
 		for _, e := range n.Engines {
-			if e.Name == tool.HTTPName || e.Name == tool.WasmName { // they run steps in the node itself
+			if tool.IsEngine(e.Name) { // they run steps in the node itself
 				continue
 			}
 			if name, first := strings.CutSuffix(e.Name, "-0"); first && e.Plan != "" { // all workers of an engine have its plan

@@ -1,4 +1,4 @@
-package tool
+package wasmtool
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"unicode/utf8"
 
 	"github.com/tetratelabs/wazero"
@@ -14,11 +13,28 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// WasmName names the engine of WASM tools.
-const WasmName = "tools-wasm"
+func init() {
+	tool.Register(tool.Kind{
+		ToolKind: task.ToolKind{Name: task.WasmKind},
+		Slots:    func(s tool.Settings) int { return s.WasmConcurrency },
+		Open: func(h *tool.Host) (tool.Runner, error) {
+			if h.Settings().WasmDir == "" {
+				return nil, nil
+			}
+			return NewWasm(h), nil
+		},
+		Admit: func(_ context.Context, h *tool.Host, field string, t task.Tool) error {
+			return checkMemory(field+".memory_mb", t.(*task.WasmTool).MemoryMB, h.Settings().WasmMemoryMax)
+		},
+	})
+}
+
+// refused makes the error of a call.
+var refused = tool.Fault
 
 const (
 	wasmPage  = 64 << 10 // bytes
@@ -29,32 +45,15 @@ const (
 // random numbers are the same in each run, so that an attempt on any node gives what one before it would have given.
 // It is safe for many goroutines.
 type Wasm struct {
-	shelf     *shelf
-	machines  *machines
-	memoryMax atomic.Int64 // MiB of one call
+	host     *tool.Host
+	shelf    *shelf
+	machines *machines
 }
 
-// Option changes a Wasm before its use.
-type Option func(*Wasm)
-
-// WithMemoryMax bounds the memory of one call, in MiB; task.WasmMemoryMax without it.
-func WithMemoryMax(mb int) Option { return func(w *Wasm) { w.SetMemoryMax(mb) } }
-
-// NewWasm takes the folder of modules. Close lets go of what is compiled.
-func NewWasm(dir string, opts ...Option) *Wasm {
-	w := &Wasm{shelf: newShelf(dir), machines: newMachines()}
-	w.SetMemoryMax(task.WasmMemoryMax)
-	for _, o := range opts {
-		o(w)
-	}
-	return w
+// NewWasm runs the modules in the folder that the settings name. Close releases the compiled code.
+func NewWasm(h *tool.Host) *Wasm {
+	return &Wasm{host: h, shelf: newShelf(h.Settings().WasmDir), machines: newMachines()}
 }
-
-// SetMemoryMax replaces the value of WithMemoryMax for the next calls.
-func (w *Wasm) SetMemoryMax(mb int) { w.memoryMax.Store(int64(mb)) }
-
-// Name is the same on every node.
-func (w *Wasm) Name() string { return WasmName }
 
 // Models are the modules that are there now, by name and by SHA-256.
 func (w *Wasm) Models(context.Context) ([]string, error) {
@@ -86,7 +85,7 @@ func (w *Wasm) Ready(ctx context.Context, r *engine.Request) error {
 
 // machine returns the one for a call, to be put back.
 func (w *Wasm) machine(ctx context.Context, c *task.Call) (*machine, error) {
-	if err := CheckMemory(c.Module, c.MemoryMB, int(w.memoryMax.Load())); err != nil {
+	if err := checkMemory(c.Module, c.MemoryMB, w.host.Settings().WasmMemoryMax); err != nil {
 		return nil, err
 	}
 	sum, code, err := w.shelf.find(c.Module)
@@ -96,8 +95,8 @@ func (w *Wasm) machine(ctx context.Context, c *task.Call) (*machine, error) {
 	return w.machines.get(ctx, machineOf{sum, c.MemoryMB}, code)
 }
 
-// CheckMemory refuses a call that asks for more memory than the operator allows; 0 is no limit.
-func CheckMemory(key string, mb, most int) error {
+// checkMemory refuses a call that asks for more memory than the operator allows; 0 is no limit.
+func checkMemory(key string, mb, most int) error {
 	if most == 0 || mb <= most {
 		return nil
 	}
@@ -153,7 +152,7 @@ func (m *machine) run(ctx context.Context, c *task.Call) (string, error) {
 		}
 	}
 	if out.cut {
-		return "", tooLong(c.Module)
+		return "", tool.TooLong(c.Module)
 	}
 	if !utf8.Valid(out.Bytes()) {
 		return "", refused(fault.Invalid, c.Module, "the module's output is not UTF-8 text")
@@ -180,7 +179,7 @@ func ended(ctx context.Context, c *task.Call, err error, out, said *output, note
 	exit, exited := errors.AsType[*sys.ExitError](err)
 	switch {
 	case out.cut:
-		return tooLong(c.Module)
+		return tool.TooLong(c.Module)
 	case ctx.Err() == context.DeadlineExceeded:
 		return refused(fault.Timeout, c.Module, "the module did not end in time%s", note)
 	case ctx.Err() != nil:

@@ -1,4 +1,4 @@
-package tool
+package wasmtool
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -42,6 +43,12 @@ var modules = sync.OnceValues(func() (map[string][]byte, error) {
 	return all, nil
 })
 
+func newWasm(dir string, memoryMax int) *Wasm {
+	h := new(tool.Host)
+	h.Configure(tool.Settings{WasmDir: dir, WasmMemoryMax: memoryMax})
+	return NewWasm(h)
+}
+
 // shelved is a Wasm with these modules in its folder.
 func shelved(t *testing.T, more map[string][]byte) (*Wasm, string) {
 	t.Helper()
@@ -53,7 +60,7 @@ func shelved(t *testing.T, more map[string][]byte) (*Wasm, string) {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, name+wasmExt), b, 0o600))
 		}
 	}
-	w := NewWasm(dir)
+	w := newWasm(dir, task.WasmMemoryMax)
 	t.Cleanup(w.Close)
 	return w, dir
 }
@@ -174,7 +181,7 @@ func TestAModuleHasNoMoreMemoryThanTheNodeGives(t *testing.T) {
 		t.Skip("compiles modules: ten times slower with the race detector")
 	}
 	_, dir := shelved(t, nil)
-	w := NewWasm(dir, WithMemoryMax(100))
+	w := newWasm(dir, 100)
 	t.Cleanup(w.Close)
 	_, err := call(w, time.Minute, task.Call{Module: "main", MemoryMB: 101}, `score`)
 	require.Equal(t, fault.Invalid, fault.KindOf(err), "%v", err)

@@ -1,4 +1,4 @@
-package tool
+package httptool
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
 	"github.com/open-autoglm/autoglm/actors/outbound/egress"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/cluster/trace"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -28,8 +29,21 @@ const (
 	userAgent    = "autoglm"
 )
 
-// HTTPName names the engine of HTTP tools.
-const HTTPName = "tools-http"
+func init() {
+	tool.Register(tool.Kind{
+		ToolKind: task.ToolKind{Name: task.ToolHTTP},
+		Slots:    func(s tool.Settings) int { return max(s.HTTPConcurrency, 1) },
+		Open: func(h *tool.Host) (tool.Runner, error) {
+			if h.Settings().HTTPConcurrency == 0 {
+				return nil, nil
+			}
+			return NewHTTP(h.Settings().Egress), nil
+		},
+	})
+}
+
+// refused makes the error of a call.
+var refused = tool.Fault
 
 // KeyHeader carries the same value at each attempt of a step, so that the far side can know that it did it already.
 const KeyHeader = "Idempotency-Key"
@@ -45,9 +59,6 @@ func NewHTTP(p egress.Policy) *HTTP {
 	tr := p.Transport()
 	return &HTTP{tr: tr, client: &http.Client{Transport: tr, CheckRedirect: checkRedirect}}
 }
-
-// Name is the same on every node.
-func (h *HTTP) Name() string { return HTTPName }
 
 // Models is one: whoever reaches one address reaches all.
 func (h *HTTP) Models(context.Context) ([]string, error) { return []string{task.ToolHTTP}, nil }
@@ -96,21 +107,12 @@ func (h *HTTP) Do(ctx context.Context, r *engine.Request) (*engine.Response, err
 		return nil, err
 	}
 	if len(body) > task.ToolOutputMax {
-		return nil, tooLong(u.Host)
+		return nil, tool.TooLong(u.Host)
 	}
 	if !utf8.Valid(body) {
 		return nil, refused(fault.Invalid, u.Host, "the tool's response is not UTF-8 text")
 	}
 	return &engine.Response{Text: string(body), FinishReason: "stop", Model: u.Host}, nil
-}
-
-// tooLong is final: it would be as long again.
-func tooLong(who string) error {
-	return refused(fault.TooLarge, who, "the tool's output exceeds the limit of %d bytes", task.ToolOutputMax).WithRemedy("reduce the tool's output")
-}
-
-func refused(kind fault.Kind, key, format string, args ...any) *fault.Error {
-	return fault.New(kind, "tool.run", key, format, args...)
 }
 
 // checkRedirect judges each hop's URL; its address is judged by the dialer. What the step sends in headers is for its own host only.

@@ -1,4 +1,4 @@
-package tool
+package wasmtool
 
 import (
 	"crypto/sha256"
