@@ -27,8 +27,8 @@ const (
 type Options struct {
 	Self Member // Name and Cluster must be set; an empty Boot is made
 
-	// LevelMin is the lowest feature level (Member.Knows) that is accepted. A node below it does not
-	// become a member, and the log gives the reason.
+	// LevelMin is the lowest feature level (Member.Knows) that is accepted. A node below it does
+	// not become a member, and the log gives the reason.
 	LevelMin int
 
 	// Listen is the host:port for gossip, UDP and TCP. Port 0 takes a free one, for tests.

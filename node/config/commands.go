@@ -40,7 +40,8 @@ func (e *EngineConfig) checkCommand(w *wrong, prefix string) {
 		}
 	}
 	e.checkServerPath(w, prefix)
-	w.when(slices.ContainsFunc(e.Args, func(a string) bool { return strings.ContainsRune(a, 0) }), prefix+"args", "text with a zero byte", "remove the byte")
+	w.when(slices.ContainsFunc(e.Args, func(a string) bool { return strings.ContainsRune(a, 0) }),
+		prefix+"args", "text with a zero byte", "remove the byte")
 	w.when(len(e.Models) > 1, prefix+"models", strings.Join(e.Models, ", "), "the server serves one model: set one name here, and put other names into aliases")
 	w.when(len(e.Models) == 1 && strings.HasPrefix(e.Models[0], "-"), prefix+"models", strings.Join(e.Models, ""), "use a name that does not start with -")
 	w.when(e.Slots < 0 || e.Slots > concurrencyMax, prefix+"slots", e.Slots, "use 1 to %d, or 0 for the value of concurrency", concurrencyMax)
@@ -52,7 +53,8 @@ func (e *EngineConfig) checkCommand(w *wrong, prefix string) {
 func CommandAllowed(allowed []string, configured []EngineConfig, c *EngineConfig) error {
 	unsafe, hasUnsafe := process.UnsafeArg(c.Preset, c.Args)
 	same := func(x EngineConfig) bool { // with another path, or other numbers
-		// An argument such as --trust-remote-code is permitted only for the model that it was configured for.
+		// An argument such as --trust-remote-code is permitted only for the model that it was
+		// configured for.
 		args := !hasUnsafe || slices.Equal(x.Args, c.Args) && x.Path == c.Path
 		return args && x.URL == EngineCommand && x.Preset == c.Preset && slices.Equal(x.Command, c.Command) && maps.Equal(x.Env, c.Env)
 	}

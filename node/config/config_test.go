@@ -252,7 +252,11 @@ func TestLoadRefuses(t *testing.T) {
 
 // A zero in any number is either refused or means something that its doc says.
 func TestZeroOfEachSettingIsChecked(t *testing.T) {
-	may := map[string]bool{"memory_limit": true, "shards": true, "cluster.expect": true, "drain": true, "http.stop_grace": true, "task.timeout": true, "model.ctx": true, "model.workers": true, "model.slots": true, "model.threads": true, "batch.age_max": true, "task.retry_percent": true, "retention.tasks": true, "retention.batches": true, "retention.files": true, "retention.audit": true, "scheduling.ageing": true, "scheduling.hedge": true, "scheduling.hedge_after": true, "source.redirects_max": true, "tools.http_concurrency": true, "tools.wasm_concurrency": true,
+	may := map[string]bool{"memory_limit": true, "shards": true, "cluster.expect": true, "drain": true, "http.stop_grace": true,
+		"task.timeout": true, "model.ctx": true, "model.workers": true, "model.slots": true, "model.threads": true,
+		"batch.age_max": true, "task.retry_percent": true, "retention.tasks": true, "retention.batches": true, "retention.files": true,
+		"retention.audit": true, "scheduling.ageing": true, "scheduling.hedge": true, "scheduling.hedge_after": true,
+		"source.redirects_max": true, "tools.http_concurrency": true, "tools.wasm_concurrency": true,
 		"http.chunk_age": true, "http.stream_retry": true, "http.wait_max": true, "store.block_cache": true, "files.bytes_max": true}
 	c := Default()
 	walk(reflect.ValueOf(c), func(l leaf) {

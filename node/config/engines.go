@@ -105,7 +105,8 @@ func (e *EngineConfig) check(w *wrong, prefix string) bool {
 	if !embedded && !command {
 		return true
 	}
-	w.when(e.GPU != "" && !gpuForm.MatchString(e.GPU), prefix+"gpu", fmt.Sprintf("%q", e.GPU), "use a value for CUDA_VISIBLE_DEVICES: 0, or 0,1, or the UUID of a GPU; or none")
+	w.when(e.GPU != "" && !gpuForm.MatchString(e.GPU), prefix+"gpu", fmt.Sprintf("%q", e.GPU),
+		"use a value for CUDA_VISIBLE_DEVICES: 0, or 0,1, or the UUID of a GPU; or none")
 	workers, ctx := "model.workers", "model.ctx"
 	if command {
 		workers, ctx = "one", "the model's own"

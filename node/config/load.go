@@ -186,7 +186,8 @@ func decodeEngine(from, to reflect.Type, v any) (any, error) {
 
 var textReader = reflect.TypeFor[encoding.TextUnmarshaler]()
 
-// decodeValue reads numbers, durations and truths as package parse does. An empty number is left to the decoder, which takes it for 0.
+// decodeValue reads numbers, durations and truths as package parse does. An empty number is left to
+// the decoder, which takes it for 0.
 func decodeValue(_, to reflect.Type, v any) (out any, err error) {
 	text, ok := v.(string)
 	kind := to.Kind()

@@ -8,8 +8,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// The params of an engine are JSON values, while parse.Texts reads every YAML scalar as text. To keep
-// their types, paramsToJSON replaces the mapping by its JSON text, and decodeParams reads that text.
+// The params of an engine are JSON values, while parse.Texts reads every YAML scalar as text. To
+// keep their types, paramsToJSON replaces the mapping by its JSON text, and decodeParams reads that
+// text.
 
 // paramsToJSON replaces the value of each key params below n.
 func paramsToJSON(n *yaml.Node) {

@@ -66,6 +66,7 @@ func (e *EngineConfig) checkParams(w *wrong, prefix string) {
 	}
 	_, err := engine.ParseTemperature(e.Temperature)
 	w.when(err != nil, prefix+"temperature", fmt.Sprintf("%q", e.Temperature), "%s", fault.RemedyOf(err))
-	w.when(!slices.Contains([]string{"", engine.MaxTokens, engine.MaxCompletionTokens}, e.MaxTokensField), prefix+"max_tokens_field", fmt.Sprintf("%q", e.MaxTokensField), "use %s or %s", engine.MaxTokens, engine.MaxCompletionTokens)
+	w.when(!slices.Contains([]string{"", engine.MaxTokens, engine.MaxCompletionTokens}, e.MaxTokensField),
+		prefix+"max_tokens_field", fmt.Sprintf("%q", e.MaxTokensField), "use %s or %s", engine.MaxTokens, engine.MaxCompletionTokens)
 	w.when(e.URL == EngineEcho && e.Temperature+e.MaxTokensField != "", prefix+"temperature", "set, or max_tokens_field, but the engine is echo", "remove both: the echo engine does not use them")
 }

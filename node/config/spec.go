@@ -37,7 +37,8 @@ func EngineOf(name string, s wire.EngineSpec) (EngineConfig, error) {
 	}
 	w.when(!engineForm.MatchString(name), "name", name, "use 1 to 63 letters, digits, _ and -; start with a letter or digit")
 	fromHub := IsHubName(s.Path)
-	w.when(s.Path != "" && !filepath.IsAbs(s.Path) && !fromHub, "path", s.Path, "use an absolute path on the node's machine, or OWNER/REPO[:QUANT]")
+	w.when(s.Path != "" && !filepath.IsAbs(s.Path) && !fromHub, "path", s.Path,
+		"use an absolute path on the node's machine, or OWNER/REPO[:QUANT]")
 	if fromHub && len(c.Models) == 0 && name != task.AnyModel && !slices.Contains(c.Aliases, name) { // the model keeps its name on the hub
 		c.Aliases = append(slices.Clone(c.Aliases), name)
 	}
@@ -49,7 +50,8 @@ func EngineOf(name string, s wire.EngineSpec) (EngineConfig, error) {
 			c.Models = []string{name}
 		}
 	case s.Path == "" && s.URL == "":
-		w.add(invalidConfig("path", "missing, as are url, preset and command", "set what to load: --path OWNER/REPO or FILE, --url URL, --preset or --command"))
+		w.add(invalidConfig("path", "missing, as are url, preset and command",
+			"set what to load: --path OWNER/REPO or FILE, --url URL, --preset or --command"))
 	case s.Path != "" && s.URL != "":
 		w.add(invalidConfig("path", "set together with url", "use only one of them, or a preset or command"))
 	case s.Path != "":

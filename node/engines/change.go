@@ -230,7 +230,8 @@ func (t *Table) unload(name string) (*entry, error) {
 		e.cancel()
 		t.entries = slices.DeleteFunc(t.entries, func(x *entry) bool { return x == e })
 		now := t.o.Now()
-		return &entry{name: e.name, cfg: e.cfg, change: &wire.EngineChange{ID: c.ID, What: "unload", State: changeDone, At: now, Ended: now}}, nil
+		return &entry{name: e.name, cfg: e.cfg,
+			change: &wire.EngineChange{ID: c.ID, What: "unload", State: changeDone, At: now, Ended: now}}, nil
 	}
 	var lost []string
 	if e.live != nil {

@@ -27,8 +27,10 @@ func (t *Table) settle(e *entry, cfg *config.EngineConfig, m *instance) {
 	if cfg.Default == nil {
 		cfg.Default = new(!another((*instance).unnamedChats) && (!m.embedding || !another((*instance).unnamedEmbeddings)))
 	}
-	// An embedding model keeps the embedding tasks without a model: vectors of two models cannot be compared.
-	if *cfg.Default && !m.embedding && len(cfg.Endpoints) == 0 && another(func(x *instance) bool { return x.embedding && x.unnamedEmbeddings() }) {
+	// An embedding model keeps the embedding tasks without a model: vectors of two models cannot be
+	// compared.
+	if *cfg.Default && !m.embedding && len(cfg.Endpoints) == 0 &&
+		another(func(x *instance) bool { return x.embedding && x.unnamedEmbeddings() }) {
 		cfg.Endpoints = slices.DeleteFunc(slices.Clone(m.engines[0].Endpoints), func(x string) bool { return x == task.EndpointEmbeddings })
 	}
 	for i := range m.engines {

@@ -47,8 +47,8 @@ func (m *instance) stop() {
 	m.stopped.Store(true)
 }
 
-// makeEngine makes an engine under a name. Workers of an embedded one are not started yet. For pulling,
-// see locate.
+// makeEngine makes an engine under a name. Workers of an embedded one are not started yet. For
+// pulling, see locate.
 func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name string, pulling *entry) (m *instance, err error) {
 	model, err := t.locate(ctx, c, pulling)
 	if err != nil {
@@ -80,8 +80,10 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 	default:
 		limit = cmp.Or(limit, concurrencyDefault)
 		endpoints = orAll(endpoints, task.Endpoints())
-		h, err := engine.NewHTTP(engine.HTTPOptions{Name: name, URL: c.URL, APIKey: os.Getenv(c.APIKeyEnv), Models: c.Models, Timeout: c.Timeout, Concurrency: limit,
-			Headers: c.RequestHeaders(), Temperature: c.Temperature, MaxTokensField: c.MaxTokensField, Defaults: c.Defaults(), Log: t.o.Log})
+		h, err := engine.NewHTTP(engine.HTTPOptions{Name: name, URL: c.URL, APIKey: os.Getenv(c.APIKeyEnv),
+			Models: c.Models, Timeout: c.Timeout, Concurrency: limit,
+			Headers: c.RequestHeaders(), Temperature: c.Temperature, MaxTokensField: c.MaxTokensField,
+			Defaults: c.Defaults(), Log: t.o.Log})
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +92,8 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 	named := !c.TakesUnnamed()
 	if m.embedding {
 		endpoints = orAll(c.Endpoints, []string{task.EndpointEmbeddings})
-		// The other engines also answer embedding tasks without a model, with vectors of another kind.
+		// The other engines also answer embedding tasks without a model, with vectors of another
+		// kind.
 		named = named || c.Default == nil && len(t.o.Settings().Engines) > 1
 	}
 	aliases := slices.DeleteFunc(slices.Clone(c.Aliases), func(a string) bool { return a == model.id })
@@ -102,7 +105,8 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 		price = engine.Price{Input: c.Cost.Input, Output: c.Cost.Output}
 	}
 	for _, e := range es {
-		m.engines = append(m.engines, actors.Engine{Engine: engine.WithAliases(e, aliases), Endpoints: endpoints, Named: named, Price: price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
+		m.engines = append(m.engines, actors.Engine{Engine: engine.WithAliases(e, aliases), Endpoints: endpoints, Named: named,
+			Price: price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
 	}
 	return m, nil
 }

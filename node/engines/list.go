@@ -210,6 +210,7 @@ func engineStatus(e engine.EngineState, child process.Status) status.EngineStatu
 	if e.Answered > 0 {
 		mean = e.Took.Seconds() / float64(e.Answered)
 	}
-	return status.EngineStatus{Name: e.Name, Models: e.Models, Endpoints: e.Endpoints, Named: e.Named, Healthy: e.Healthy, Reason: e.Reason, Limit: e.Limit, InFlight: e.InFlight, Ahead: e.Ahead, Paused: e.Paused,
+	return status.EngineStatus{Name: e.Name, Models: e.Models, Endpoints: e.Endpoints, Named: e.Named,
+		Healthy: e.Healthy, Reason: e.Reason, Limit: e.Limit, InFlight: e.InFlight, Ahead: e.Ahead, Paused: e.Paused,
 		Answered: e.Answered, Failed: e.Failed, Mean: mean, Restarts: child.Restarts, Limits: child.Limits, Circuit: e.Circuit.String(), Refuses: e.Refuses, Aliases: e.Aliases}
 }

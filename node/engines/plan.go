@@ -41,7 +41,8 @@ func NewPlan(ctx context.Context, m *config.ModelConfig, c *config.EngineConfig,
 		p.GPUs, p.NoGPU = UsableGPUs(ctx, m, c)
 	}
 	machine := process.ReadCapacity()
-	return p.fit(process.Demand{Weights: info.Size, Shape: info.Shape, Memory: machine.Available, CPUs: machine.CPUs, Limits: c.Limits.Limits(),
+	return p.fit(process.Demand{Weights: info.Size, Shape: info.Shape, Memory: machine.Available, CPUs: machine.CPUs,
+		Limits:  c.Limits.Limits(),
 		Workers: cmp.Or(c.Workers, m.Workers), Threads: m.Threads, Slots: cmp.Or(c.Slots, m.Slots), Ctx: cmp.Or(c.Ctx, m.Ctx)}, others)
 }
 
@@ -109,7 +110,8 @@ func (p Plan) fit(d process.Demand, others []Plan) (Plan, error) {
 
 // reserved returns the memory of the machine and of GPUs that other engines need although the
 // system reports it as available. That is all memory of engines that are starting, and the weights
-// on processors, which count as a cache of their file. Engines with the same file share the weights.
+// on processors, which count as a cache of their file. Engines with the same file share the
+// weights.
 func (p Plan) reserved(others []Plan) (host, device int64) {
 	counted := []string{p.File}
 	for _, o := range others {
@@ -135,13 +137,15 @@ func (p Plan) llamaServer(c config.EngineConfig) *config.EngineConfig {
 	return &c
 }
 
-// embeddingArgs make llama-server serve an embedding model. An encoder needs a whole text in one batch.
+// embeddingArgs make llama-server serve an embedding model. An encoder needs a whole text in one
+// batch.
 func embeddingArgs(c *config.EngineConfig, shape gguf.Shape) (args []string) {
 	const batchMax = 8192
 	if !process.HasFlag(c.Args, "--embeddings", "--embedding", "--rerank", "--reranking") {
 		args = append(args, "--embeddings")
 	}
-	if batch := min(cmp.Or(c.Ctx, shape.Context), batchMax); batch > 0 && !process.HasFlag(c.Args, "--batch-size", "-b", "--ubatch-size", "-ub") {
+	if batch := min(cmp.Or(c.Ctx, shape.Context), batchMax); batch > 0 &&
+		!process.HasFlag(c.Args, "--batch-size", "-b", "--ubatch-size", "-ub") {
 		args = append(args, "--batch-size", strconv.Itoa(batch), "--ubatch-size", strconv.Itoa(batch))
 	}
 	return args

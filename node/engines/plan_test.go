@@ -31,10 +31,11 @@ func TestPlanBesideOtherEngines(t *testing.T) {
 		others []Plan
 		want   string
 	}{
-		"alone":                     {nil, nil, "2 slots of 4096"},
-		"the same file is running":  {nil, other("m", true, false), "2 slots of 4096"},
-		"another file is running":   {nil, other("x", true, false), "1 slot of 4096"},
-		"another file is starting":  {nil, other("x", false, false), "is available beside the node's other engines (unload an engine first,"},
+		"alone":                    {nil, nil, "2 slots of 4096"},
+		"the same file is running": {nil, other("m", true, false), "2 slots of 4096"},
+		"another file is running":  {nil, other("x", true, false), "1 slot of 4096"},
+		"another file is starting": {nil, other("x", false, false),
+			"is available beside the node's other engines (unload an engine first,"},
 		"another one is on a GPU":   {nil, other("x", false, true), "2 slots of 4096"},
 		"on a GPU":                  {gpu(12e9, false), nil, "llama-server on G: 1 worker, 5 slots of 4096"},
 		"the GPU is being filled":   {gpu(12e9, false), other("x", false, true), "llama-server on G: 1 worker, 2 slots of 4096"},
@@ -79,20 +80,28 @@ func TestCommandLines(t *testing.T) {
 		engine  engine
 		want    string // a regular expression
 	}{
-		"no GPU":              {"  BLAS: MKL (0 MiB, 0 MiB free)", engine{URL: "embedded", Path: chat}, `^glm-worker .* --slots [1-8] --threads.* --ctx 512$`},
-		"gpu: none":           {gpu, engine{URL: "embedded", Path: chat, GPU: "none"}, `^glm-worker `},
-		"explicit":            {gpu, engine{URL: "embedded", Path: chat, Workers: 2, Slots: 16, Ctx: 99}, `^glm-worker .* --slots 16 .* --ctx 99$`},
-		"tiny":                {gpu, engine{URL: "embedded", Path: "../../cmd/glm-worker/model/tinyglm.gguf"}, `^glm-worker .* --slots 16 --threads 1 `},
-		"GPU":                 {gpu, engine{URL: "embedded", Path: chat}, `^llama-server --model \S+ --alias llama .* --parallel 16 --ctx-size 8192 --n-gpu-layers 999$`},
-		"embeddings on a GPU": {gpu, engine{URL: "embedded", Path: embedding}, `^llama-server .* --embeddings --batch-size 512 --ubatch-size 512 `},
+		"no GPU": {"  BLAS: MKL (0 MiB, 0 MiB free)", engine{URL: "embedded", Path: chat},
+			`^glm-worker .* --slots [1-8] --threads.* --ctx 512$`},
+		"gpu: none": {gpu, engine{URL: "embedded", Path: chat, GPU: "none"}, `^glm-worker `},
+		"explicit": {gpu, engine{URL: "embedded", Path: chat, Workers: 2, Slots: 16, Ctx: 99},
+			`^glm-worker .* --slots 16 .* --ctx 99$`},
+		"tiny": {gpu, engine{URL: "embedded", Path: "../../cmd/glm-worker/model/tinyglm.gguf"},
+			`^glm-worker .* --slots 16 --threads 1 `},
+		"GPU": {gpu, engine{URL: "embedded", Path: chat},
+			`^llama-server --model \S+ --alias llama .* --parallel 16 --ctx-size 8192 --n-gpu-layers 999$`},
+		"embeddings on a GPU": {gpu, engine{URL: "embedded", Path: embedding},
+			`^llama-server .* --embeddings --batch-size 512 --ubatch-size 512 `},
 		"vllm": {"", engine{URL: "command", Preset: "vllm", Path: "zai-org/GLM-4.7-Flash", GPU: "0,1", Args: []string{"--x", "{{.Path}}"}},
-			`^vllm serve zai-org/GLM-4.7-Flash .* --served-model-name zai-org/GLM-4.7-Flash .* --tensor-parallel-size 2 --reasoning-parser glm45 --x {{.Path}}$`},
-		"sglang": {"", engine{URL: "command", Preset: "sglang", Path: folder, GPU: "0,1"}, `--model-path ` + folder + ` .* --tp-size 2 --reasoning-parser glm45$`},
+			`^vllm serve zai-org/GLM-4.7-Flash .* --served-model-name zai-org/GLM-4.7-Flash .* ` +
+				`--tensor-parallel-size 2 --reasoning-parser glm45 --x {{.Path}}$`},
+		"sglang": {"", engine{URL: "command", Preset: "sglang", Path: folder, GPU: "0,1"},
+			`--model-path ` + folder + ` .* --tp-size 2 --reasoning-parser glm45$`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bin := t.TempDir()
 			record := filepath.Join(bin, "arguments")
-			script := "#!/bin/sh\nif [ \"$1\" = --list-devices ]; then echo '" + c.devices + "'; else echo \"${0##*/} $*\" >>" + record + "; fi\n"
+			script := "#!/bin/sh\nif [ \"$1\" = --list-devices ]; then echo '" + c.devices +
+				"'; else echo \"${0##*/} $*\" >>" + record + "; fi\n"
 			for _, program := range []string{"glm-worker", "llama-server", "vllm", "python3"} {
 				require.NoError(t, os.WriteFile(filepath.Join(bin, program), []byte(script), 0o700))
 			}
@@ -100,11 +109,13 @@ func TestCommandLines(t *testing.T) {
 			cfg := config.Default()
 			cfg.DataDir, cfg.Model.Worker, cfg.Engines = t.TempDir(), filepath.Join(bin, "glm-worker"), []engine{c.engine}
 			require.NoError(t, cfg.Validate())
-			table := New(Options{Config: &cfg, Settings: func() *config.Config { return &cfg }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+			table := New(Options{Config: &cfg, Settings: func() *config.Config { return &cfg },
+				Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 			defer table.Stop()
 			engines, err := table.Open("node")
 			require.NoError(t, err)
-			require.Equal(t, c.engine.Path == embedding, len(engines[0].Endpoints) == 1 && engines[0].Endpoints[0] == task.EndpointEmbeddings)
+			require.Equal(t, c.engine.Path == embedding,
+				len(engines[0].Endpoints) == 1 && engines[0].Endpoints[0] == task.EndpointEmbeddings)
 			var line string
 			require.Eventually(t, func() (complete bool) {
 				b, _ := os.ReadFile(record)

@@ -23,7 +23,8 @@ func (t *Table) makeEmbedded(ctx context.Context, m *instance, c *config.EngineC
 		err = t.makeCommand(m, p.llamaServer(*c), name, model, p.Slots)
 	} else {
 		o := t.poolOptions(c, name, model)
-		o.Binary, o.Workers, o.Slots, o.Ctx, o.Threads, o.AdaptiveThreads = t.o.Config.Model.Worker, p.Workers, p.Slots, p.Ctx, p.Threads, p.Adaptive
+		o.Binary, o.Workers, o.Slots, o.Ctx = t.o.Config.Model.Worker, p.Workers, p.Slots, p.Ctx
+		o.Threads, o.AdaptiveThreads = p.Threads, p.Adaptive
 		o.Defaults.SchemaPrompt, o.Defaults.Scope = schemaPromptFor(p.Weights), model.scope
 		m.pool, err = process.NewPool(o)
 	}

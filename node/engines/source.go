@@ -47,7 +47,8 @@ func (t *Table) locate(ctx context.Context, c *config.EngineConfig, e *entry) (s
 		s.id, s.hubName = cmp.Or(s.id, s.path), s.path
 	case c.URL == config.EngineEmbedded && s.path == "":
 		if t.o.Shipped.GGUF == nil {
-			return s, fault.New(fault.Invalid, "config", "model.path", "is empty, and this program contains no model").WithRemedy("name a GGUF file")
+			return s, fault.New(fault.Invalid, "config", "model.path", "is empty, and this program contains no model").
+				WithRemedy("name a GGUF file")
 		}
 		s.id, s.scope = cmp.Or(s.id, t.o.Shipped.Name), t.o.Shipped.Scope
 		s.path, err = t.unpackModel()

@@ -2,8 +2,8 @@
 //
 //	New ─► Open: those of the configuration, and of engines.json ─► Start ─► load, swap, canary, promote, rollback, unload ─► Stop
 //
-// A request for another node goes there by Op. Left to others: which settings are valid (node/config), processes (actors/engine/process), and which task an
-// engine gets (actors).
+// A request for another node goes there by Op. Left to others: which settings are valid
+// (node/config), processes (actors/engine/process), and which task an engine gets (actors).
 package engines
 
 import (

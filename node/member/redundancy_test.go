@@ -17,7 +17,8 @@ func three(applied ...int) *status.Cluster {
 	for i, n := range applied {
 		name := string(rune('a' + i))
 		c.Members = append(c.Members, status.Member{Member: members.Member{Name: name}, Alive: n >= 0})
-		c.Shards[0].Replicas = append(c.Shards[0].Replicas, status.Replica{Node: name, ID: uint64(i + 1), Voter: true, Alive: n >= 0, Applied: uint64(max(n, 0))})
+		c.Shards[0].Replicas = append(c.Shards[0].Replicas,
+			status.Replica{Node: name, ID: uint64(i + 1), Voter: true, Alive: n >= 0, Applied: uint64(max(n, 0))})
 	}
 	return c
 }
@@ -35,15 +36,20 @@ func TestRedundancy(t *testing.T) {
 		"one behind":        {three(1000, 1000, 500), nil, "false 2 1 0", "do not stop another node"},
 		"written meanwhile": {three(1000, 1000, 500), []uint64{500}, "true 3 0 0", "any one node can be stopped"},
 		"it was as far":     {three(1000, 1000, 500), []uint64{501}, "false 2 1 0", "do not stop another node"},
-		"one stops":         {with(three(9, 9, 9), func(c *status.Cluster) { c.Members[1].Stopping = true }), nil, "false 2 1 0", "do not stop another node"},
-		"no answer":         {with(three(9, 9, 9), func(c *status.Cluster) { c.Members[1].Err = errors.New("late") }), nil, "false 2 1 0", "do not stop another node"},
-		"one learns":        {with(three(9, 9, 9), func(c *status.Cluster) { c.Shards[0].Replicas[2].Voter = false }), nil, "false 2 1 0", "do not stop another node"},
-		"two nodes":         {three(9, 9), nil, "false 2 1 0", "fewer than 3 copies (minimum 2): do not stop another node"},
-		"four of five":      {with(three(9, 9, 9, 9, -1), func(c *status.Cluster) { c.Copies = 5 }), nil, "false 4 0 0", "wait before you stop another node"},
-		"no owner":          {with(three(9, -1, -1), func(c *status.Cluster) { c.Shards[0].Lead = nil }), nil, "false 1 1 1", "start the missing nodes, and do not"},
-		"alone":             {with(three(9), func(c *status.Cluster) { c.Copies = 1 }), nil, "true 1 1 0", "1 copy each"},
-		"two copies":        {with(three(9, 9), func(c *status.Cluster) { c.Copies = 2 }), nil, "true 2 1 0", "its shards are unavailable"},
-		"one more for now":  {three(9, 9, 9, 9), nil, "true 3 0 0", "any one node can be stopped"},
+		"one stops": {with(three(9, 9, 9), func(c *status.Cluster) { c.Members[1].Stopping = true }),
+			nil, "false 2 1 0", "do not stop another node"},
+		"no answer": {with(three(9, 9, 9), func(c *status.Cluster) { c.Members[1].Err = errors.New("late") }),
+			nil, "false 2 1 0", "do not stop another node"},
+		"one learns": {with(three(9, 9, 9), func(c *status.Cluster) { c.Shards[0].Replicas[2].Voter = false }),
+			nil, "false 2 1 0", "do not stop another node"},
+		"two nodes": {three(9, 9), nil, "false 2 1 0", "fewer than 3 copies (minimum 2): do not stop another node"},
+		"four of five": {with(three(9, 9, 9, 9, -1), func(c *status.Cluster) { c.Copies = 5 }),
+			nil, "false 4 0 0", "wait before you stop another node"},
+		"no owner": {with(three(9, -1, -1), func(c *status.Cluster) { c.Shards[0].Lead = nil }),
+			nil, "false 1 1 1", "start the missing nodes, and do not"},
+		"alone":            {with(three(9), func(c *status.Cluster) { c.Copies = 1 }), nil, "true 1 1 0", "1 copy each"},
+		"two copies":       {with(three(9, 9), func(c *status.Cluster) { c.Copies = 2 }), nil, "true 2 1 0", "its shards are unavailable"},
+		"one more for now": {three(9, 9, 9, 9), nil, "true 3 0 0", "any one node can be stopped"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := redundancy(x.c, Marks{applied: x.before})
