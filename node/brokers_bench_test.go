@@ -12,8 +12,8 @@ import (
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
 	"github.com/open-autoglm/autoglm/actors/broker/client"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
@@ -92,7 +92,7 @@ func (b brokerBench) read() {
 		require.NoError(b, err)
 		b.count(n, taskservice.Query{})
 	})
-	_, err := n.feeds.Say(b.Context(), "s", feedactor.Delete{})
+	_, err := n.feeds.Say(b.Context(), "s", resourceactor.Delete{})
 	require.NoError(b, err)
 	halt(b, n)
 	b.config.DataDir = b.TempDir()

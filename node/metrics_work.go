@@ -8,10 +8,8 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -68,19 +66,8 @@ func (c *workCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for _, o := range c.n.sys.Shards.Owners() {
-		_ = sinkactor.In(o.Scan, func(id string) bool {
-			s, err := c.n.sinks.Whole(ctx, id)
-			if err == nil {
-				c.sink(ctx, ch, id, &s)
-			}
-			return ctx.Err() == nil
-		})
-		_ = feedactor.In(o.Scan, func(id string) bool {
-			if s, err := c.n.feeds.Whole(ctx, id); err == nil {
-				c.source(ch, id, &s)
-			}
-			return ctx.Err() == nil
-		})
+		c.n.sinks.EachReadable(ctx, o, func(id string, s *sink.State) { c.sink(ctx, ch, id, s) })
+		c.n.feeds.EachReadable(ctx, o, func(id string, s *feed.State) { c.source(ch, id, s) })
 	}
 }
 

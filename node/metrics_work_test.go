@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -55,7 +56,7 @@ func TestMetricsOfBatchesAndSinks(t *testing.T) {
 	}
 	has(`autoglm_bulk_batches{status="in_progress"} 1`)
 
-	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Pause{})
+	_, err = n.sinks.Say(t.Context(), "s", resourceactor.Pause{})
 	require.NoError(t, err)
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "late", Prompt: "p"})
 	clock.forward(time.Hour)
@@ -76,7 +77,7 @@ func TestMetricsOfBatchesAndSinks(t *testing.T) {
 	defer stop()
 	mustEnd(t, n, tenant.With(t.Context(), "acme"), &task.Spec{ID: "t", Prompt: "p"})
 	for {
-		s, err := n.sinks.Whole(t.Context(), "/acme/f")
+		s, err := n.sinks.GetByID(t.Context(), "/acme/f")
 		require.NoError(t, err)
 		if s.Error != nil {
 			break

@@ -16,6 +16,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
@@ -209,7 +210,7 @@ func TestRetentionWaitsForSinks(t *testing.T) {
 	_, err := n.sinks.Create(t.Context(), sink.Definition{Name: "s", URL: "file://" + out + "/s", Every: task.Duration(50 * time.Millisecond), State: "completed"})
 	require.NoError(t, err)
 	sinkHas(t, n, "s", 1)
-	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Pause{})
+	_, err = n.sinks.Say(t.Context(), "s", resourceactor.Pause{})
 	require.NoError(t, err)
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "waits", Prompt: "p"})
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "unwanted", Prompt: "#echo fail=always kind=invalid\np"})
@@ -222,7 +223,7 @@ func TestRetentionWaitsForSinks(t *testing.T) {
 	require.True(t, there(t, n, taskactor.Key("unwanted")), "it is behind")
 	require.Equal(t, http.StatusConflict, call(t, n, "DELETE", "/v1/tasks/waits", nil, nil).StatusCode)
 
-	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Resume{})
+	_, err = n.sinks.Say(t.Context(), "s", resourceactor.Resume{})
 	require.NoError(t, err)
 	sinkHas(t, n, "s", 2)
 	changed, stop := n.sys.Router.Watch(sinkactor.Key("s"))
@@ -322,7 +323,7 @@ func TestRetentionOfBatchesWaitsForSinks(t *testing.T) {
 	n, clock := kept(t, func(c *Config) { c.Sink.AllowedDirs = []string{out}; c.Retention.Files = 0 })
 	_, err := n.sinks.Create(t.Context(), sink.Definition{Name: "s", URL: "file://" + out + "/s", Every: task.Duration(50 * time.Millisecond)})
 	require.NoError(t, err)
-	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Pause{})
+	_, err = n.sinks.Say(t.Context(), "s", resourceactor.Pause{})
 	require.NoError(t, err)
 	id := batch.NewID()
 	batchOf(t, n, id, store(t, n, requests(20)), 0)
@@ -330,7 +331,7 @@ func TestRetentionOfBatchesWaitsForSinks(t *testing.T) {
 	sweep(t, n)
 	require.True(t, there(t, n, batch.Key(id)))
 	require.EqualValues(t, 20, counters(t, n)["tasks/completed"])
-	_, err = n.sinks.Say(t.Context(), "s", sinkactor.Resume{})
+	_, err = n.sinks.Say(t.Context(), "s", resourceactor.Resume{})
 	require.NoError(t, err)
 	sinkHas(t, n, "s", 20)
 	sweep(t, n)

@@ -1,16 +1,15 @@
 package feed
 
 import (
-	"bytes"
 	"encoding/json"
 	"reflect"
 	"regexp"
 	"slices"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
+	"github.com/open-autoglm/autoglm/actors/entity/resource"
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
-	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -69,7 +68,7 @@ func ReadDefinition(b []byte) (d SourceDefinition, err error) {
 var groupForm = regexp.MustCompile(`^[A-Za-z0-9._:-]{1,200}$`)
 
 // IsName tells whether a source may have the name.
-func IsName(name string) bool { return sink.IsName(name) }
+func IsName(name string) bool { return resource.IsName(name) }
 
 const opCreate = "source.create"
 
@@ -79,7 +78,7 @@ func (d *SourceDefinition) Validate() error {
 		return fault.New(fault.Invalid, opCreate, field, format, args...)
 	}
 	if !IsName(d.Name) {
-		return bad("name", "is %.80q: use 1 to 63 of a-z, 0-9, - and _; start with a letter or digit", d.Name)
+		return resource.InvalidName(opCreate, d.Name)
 	}
 	a, err := broker.ParseAddress(d.URL, opCreate)
 	if err != nil {
@@ -156,11 +155,7 @@ func (d *SourceDefinition) checkTask() error {
 }
 
 // Same tells whether two valid definitions are one: creating a source again is harmless.
-func (d *SourceDefinition) Same(o *SourceDefinition) bool {
-	a, errA := json.Marshal(d)
-	b, errB := json.Marshal(o)
-	return errA == nil && errB == nil && bytes.Equal(a, b)
-}
+func (d *SourceDefinition) Same(o *SourceDefinition) bool { return resource.SameJSON(d, o) }
 
 // Shares tells whether two valid sources divide the messages of one topic between them.
 func (d *SourceDefinition) Shares(o *SourceDefinition) bool {

@@ -4,20 +4,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/open-autoglm/autoglm/actors/sink"
+	"github.com/open-autoglm/autoglm/actors/entity/resource"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// Phase is that of a sink: running, paused or deleted.
-type Phase = sink.Phase
+// Phase is the stage of a source in its lifecycle: running, paused or deleted.
+type Phase = resource.Phase
 
 // The phases.
 const (
-	None    = sink.None
-	Running = sink.Running
-	Paused  = sink.Paused
-	Deleted = sink.Deleted
+	None    = resource.None
+	Running = resource.Running
+	Paused  = resource.Paused
+	Deleted = resource.Deleted
 )
 
 // Event is what can happen to a source. Each is journaled as one Fact.
@@ -94,7 +94,7 @@ func Next(p Phase, e Event) (next Phase, ok bool) {
 }
 
 // Exists tells whether the source was created and not deleted.
-func (s *State) Exists() bool { return s.Phase == Running || s.Phase == Paused }
+func (s *State) Exists() bool { return s.Phase.Exists() }
 
 // Apply folds one fact into s. It is pure: recovery folds with the same Apply as the live actor.
 func (s State) Apply(f Fact) (State, error) {

@@ -1,13 +1,11 @@
 package schedule
 
 import (
-	"bytes"
-	"encoding/json"
 	"hash/fnv"
 	"reflect"
-	"regexp"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/entity/resource"
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -70,10 +68,8 @@ func ReadPlan(b []byte) (p Plan, err error) {
 	return p, err
 }
 
-var nameForm = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
-
 // IsName tells whether a schedule may have the name.
-func IsName(name string) bool { return nameForm.MatchString(name) }
+func IsName(name string) bool { return resource.IsName(name) }
 
 // Validate checks what needs nothing but the plan itself, and fills in what is empty.
 func (p *Plan) Validate() error {
@@ -94,7 +90,7 @@ func (p *Plan) Validate() error {
 	}
 	switch {
 	case !IsName(p.Name):
-		return bad("name", "is %.80q: use 1 to 63 of a-z, 0-9, - and _; start with a letter or digit", p.Name)
+		return resource.InvalidName("schedule.create", p.Name)
 	case p.Overlap != OverlapSkip && p.Overlap != OverlapAllow && p.Overlap != OverlapQueue:
 		return bad("overlap", "is %.40q: use skip, allow or queue", p.Overlap)
 	case p.CatchUp != CatchUpOnce && p.CatchUp != CatchUpSkip && p.CatchUp != CatchUpAll:
@@ -137,11 +133,7 @@ func (p *Plan) Validate() error {
 }
 
 // Same tells whether two valid plans are one: creating a schedule again is harmless.
-func (p *Plan) Same(o *Plan) bool {
-	a, errA := json.Marshal(p)
-	b, errB := json.Marshal(o)
-	return errA == nil && errB == nil && bytes.Equal(a, b)
-}
+func (p *Plan) Same(o *Plan) bool { return resource.SameJSON(p, o) }
 
 // Next is the first planned time after t; zero: there is none any more.
 func (p *Plan) Next(t time.Time) time.Time {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/entity/resource"
 	"github.com/open-autoglm/autoglm/actors/outbound/credentials"
 	"github.com/open-autoglm/autoglm/actors/task"
 )
@@ -59,19 +60,16 @@ type Definition struct {
 	Partition *int              `json:"partition,omitempty" doc:"For Kafka and RocketMQ: partition or queue of all messages. Missing: the key selects it."`
 }
 
-var (
-	nameForm  = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
-	tableForm = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,62}(\.[A-Za-z_][A-Za-z0-9_]{0,62})?$`)
-)
+var tableForm = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,62}(\.[A-Za-z_][A-Za-z0-9_]{0,62})?$`)
 
 // IsName tells whether a sink may have the name.
-func IsName(name string) bool { return nameForm.MatchString(name) }
+func IsName(name string) bool { return resource.IsName(name) }
 
 // Validate checks what needs nothing but the Definition itself, and fills in what is empty.
 func (d *Definition) Validate() error {
 	switch {
 	case !IsName(d.Name):
-		return invalid("name", "is %.80q: use 1 to 63 of a-z, 0-9, - and _; start with a letter or digit", d.Name)
+		return resource.InvalidName("sink.create", d.Name)
 	case d.Rows < 0 || d.Rows > RowsMax:
 		return invalid("batch_rows", "is %d: use 1 to %d, or 0 for the default", d.Rows, RowsMax)
 	case d.Every < 0 || time.Duration(d.Every) > EveryMax:

@@ -3,17 +3,21 @@ package sink
 import (
 	"fmt"
 	"slices"
+
+	"github.com/open-autoglm/autoglm/actors/entity/resource"
 )
 
 // Phase is what a sink is at. Zero is "no such sink", so a blank cell in the lifecycle table means "refuse".
-type Phase uint8
+type Phase = resource.Phase
 
+// The phases. A paused sink keeps its cursor.
 const (
-	None    Phase = iota // never created
-	Running              // a driver works for it
-	Paused               // somebody stopped it for a while; its cursor stays
-	Deleted              // it is gone; its name may be taken again
-	numPhases
+	None    = resource.None
+	Running = resource.Running
+	Paused  = resource.Paused
+	Deleted = resource.Deleted
+
+	numPhases = Deleted + 1
 )
 
 // Event is what can happen to a sink. Each is journaled as one Fact.
@@ -32,7 +36,6 @@ const (
 	numEvents
 )
 
-var phaseNames = [numPhases]string{"none", "running", "paused", "deleted"}
 var eventNames = [numEvents]string{"", "created", "planned", "delivered", "skipped", "failed", "paused", "resumed", "deleted"}
 
 // lifecycle is the whole life of a sink; doc.go draws it and a test compares them.
@@ -50,27 +53,6 @@ func Next(p Phase, e Event) (next Phase, ok bool) {
 	}
 	next = lifecycle[p][e]
 	return next, next != None
-}
-
-// String returns the lower-case name used in the journal.
-func (p Phase) String() string {
-	if p >= numPhases {
-		return fmt.Sprintf("phase(%d)", uint8(p))
-	}
-	return phaseNames[p]
-}
-
-// MarshalText makes a Phase a string in JSON.
-func (p Phase) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
-
-// UnmarshalText accepts the names of String.
-func (p *Phase) UnmarshalText(b []byte) error {
-	i := slices.Index(phaseNames[:], string(b))
-	if i < 0 {
-		return fmt.Errorf("unknown phase %q", b)
-	}
-	*p = Phase(i)
-	return nil
 }
 
 // String returns the lower-case name used in the journal.

@@ -10,7 +10,8 @@ import (
 	"github.com/open-autoglm/autoglm/node/api/client"
 )
 
-// newNamed is a command about one sink or source. what is of the tenant, as for tenantFlag.
+// newNamed is a command about one sink, source or schedule. what is passed to tenantFlag; if it is
+// empty, the command has no --tenant.
 func newNamed(app *cli.App, what, verb, short, long string, do func(context.Context, *client.Client, string) error) *cobra.Command {
 	var whose string
 	cmd := &cobra.Command{
@@ -24,7 +25,47 @@ func newNamed(app *cli.App, what, verb, short, long string, do func(context.Cont
 		},
 	}
 	app.ClientFlags(cmd)
-	tenantFlag(cmd, &whose, what)
+	if what != "" {
+		tenantFlag(cmd, &whose, what)
+	}
+	return cmd
+}
+
+// newResourceList is the command that lists sinks, sources or schedules, as JSON or as a table.
+// With allTenants it lists the resources of all tenants, and has --tenant to select one.
+func newResourceList[V any](app *cli.App, noun string, allTenants bool, fetch func(*client.Client, context.Context) ([]V, error),
+	header []string, row func(*V) []any) *cobra.Command {
+	var whose string
+	cmd := &cobra.Command{
+		Use: "list", Short: "List " + noun + "s", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := app.Client(client.WithTenant(whose))
+			if err != nil {
+				return err
+			}
+			all, err := fetch(c, cmd.Context())
+			if err != nil {
+				return err
+			}
+			tab := cli.NewTable(header...)
+			for i := range all {
+				if !app.JSON() {
+					tab.Row(row(&all[i])...)
+				} else if err := app.PrintJSON(&all[i]); err != nil {
+					return err
+				}
+			}
+			if app.JSON() {
+				return nil
+			}
+			return tab.Write(app.Out)
+		},
+	}
+	app.ClientFlags(cmd)
+	if allTenants {
+		cmd.Long = "Lists the " + noun + "s of all tenants. The other " + noun + " commands use the tenant default unless you set --tenant."
+		cmd.Flags().StringVar(&whose, "tenant", "", "only "+noun+"s of this `tenant`")
+	}
 	return cmd
 }
 

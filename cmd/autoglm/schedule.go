@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -171,58 +170,21 @@ func momentFlag(name, text string) (*time.Time, error) {
 
 // newOfSchedule is a command about one schedule.
 func newOfSchedule(app *cli.App, verb, short, long string, do func(context.Context, *client.Client, string) error) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: verb + " NAME", Short: short, Long: strings.TrimSpace(short + ". " + long), Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := app.Client()
-			if err != nil {
-				return err
-			}
-			return do(cmd.Context(), c, args[0])
-		},
-	}
-	app.ClientFlags(cmd)
-	return cmd
+	return newNamed(app, "", verb, short, long, do)
 }
 
 func newScheduleList(app *cli.App) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "list", Short: "List schedules", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := app.Client()
-			if err != nil {
-				return err
-			}
-			all, err := c.Schedules(cmd.Context())
-			if err != nil {
-				return err
-			}
-			tab := cli.NewTable("SCHEDULE", "STATUS", "CRON", "ZONE", "NEXT", "FIRED>", "SKIPPED>", "MISSED>", "FAILED>", "LAST TASK")
-			for i := range all {
-				s := &all[i]
-				if app.JSON() {
-					if err := app.PrintJSON(s); err != nil {
-						return err
-					}
-					continue
-				}
-				next, last := "", ""
-				if len(s.Upcoming) > 0 {
-					next = relative(s.Upcoming[0], time.Now())
-				}
-				if n := len(s.Recent); n > 0 {
-					last = s.Recent[n-1].Task
-				}
-				tab.Row(s.Name, s.Status, s.Cron, s.Zone, next, s.Fired, s.Skipped, s.Missed, s.Failed, last)
-			}
-			if app.JSON() {
-				return nil
-			}
-			return tab.Write(app.Out)
-		},
-	}
-	app.ClientFlags(cmd)
-	return cmd
+	header := []string{"SCHEDULE", "STATUS", "CRON", "ZONE", "NEXT", "FIRED>", "SKIPPED>", "MISSED>", "FAILED>", "LAST TASK"}
+	return newResourceList(app, "schedule", false, (*client.Client).Schedules, header, func(s *wire.Schedule) []any {
+		next, last := "", ""
+		if len(s.Upcoming) > 0 {
+			next = relative(s.Upcoming[0], time.Now())
+		}
+		if n := len(s.Recent); n > 0 {
+			last = s.Recent[n-1].Task
+		}
+		return []any{s.Name, s.Status, s.Cron, s.Zone, next, s.Fired, s.Skipped, s.Missed, s.Failed, last}
+	})
 }
 
 // scheduleShown prints what a call answers, for people or whole.

@@ -118,38 +118,10 @@ func messageHeaders(pairs []string) (map[string]string, error) {
 }
 
 func newSinkList(app *cli.App) *cobra.Command {
-	var whose string
-	cmd := &cobra.Command{
-		Use: "list", Short: "List sinks", Long: "Lists the sinks of all tenants. The other sink commands use the tenant default unless you set --tenant.", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := app.Client(client.WithTenant(whose))
-			if err != nil {
-				return err
-			}
-			all, err := c.Sinks(cmd.Context())
-			if err != nil {
-				return err
-			}
-			tab := cli.NewTable("TENANT", "SINK", "STATUS", "DELIVERED>", "LAG>", "URL", "ERROR")
-			for i := range all {
-				s := &all[i]
-				if app.JSON() {
-					if err := app.PrintJSON(s); err != nil {
-						return err
-					}
-					continue
-				}
-				tab.Row(s.Tenant, s.Name, s.Status, s.Delivered, lag(s), cli.Cut(s.URL, 60), cli.Cut(trouble(s.Error), 80))
-			}
-			if app.JSON() {
-				return nil
-			}
-			return tab.Write(app.Out)
-		},
-	}
-	app.ClientFlags(cmd)
-	cmd.Flags().StringVar(&whose, "tenant", "", "only sinks of this `tenant`")
-	return cmd
+	header := []string{"TENANT", "SINK", "STATUS", "DELIVERED>", "LAG>", "URL", "ERROR"}
+	return newResourceList(app, "sink", true, (*client.Client).Sinks, header, func(s *wire.Sink) []any {
+		return []any{s.Tenant, s.Name, s.Status, s.Delivered, lag(s), cli.Cut(s.URL, 60), cli.Cut(trouble(s.Error), 80)}
+	})
 }
 
 func lag(s *wire.Sink) string {

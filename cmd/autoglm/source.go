@@ -92,38 +92,11 @@ func newSourceCreate(app *cli.App) *cobra.Command {
 }
 
 func newSourceList(app *cli.App) *cobra.Command {
-	var whose string
-	cmd := &cobra.Command{
-		Use: "list", Short: "List sources", Long: "Lists the sources of all tenants. The other source commands use the tenant default unless you set --tenant.", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := app.Client(client.WithTenant(whose))
-			if err != nil {
-				return err
-			}
-			all, err := c.Sources(cmd.Context())
-			if err != nil {
-				return err
-			}
-			tab := cli.NewTable("TENANT", "SOURCE", "STATUS", "TASKS>", "INVALID>", "BEHIND>", "RATE>", "URL", "ERROR")
-			for i := range all {
-				s := &all[i]
-				if app.JSON() {
-					if err := app.PrintJSON(s); err != nil {
-						return err
-					}
-					continue
-				}
-				tab.Row(s.Tenant, s.Name, s.Status, s.Tasks, s.Refused, behind(s), fmt.Sprintf("%g/s", s.Rate), cli.Cut(s.URL, 60), cli.Cut(trouble(s.Error), 80))
-			}
-			if app.JSON() {
-				return nil
-			}
-			return tab.Write(app.Out)
-		},
-	}
-	app.ClientFlags(cmd)
-	cmd.Flags().StringVar(&whose, "tenant", "", "only sources of this `tenant`")
-	return cmd
+	header := []string{"TENANT", "SOURCE", "STATUS", "TASKS>", "INVALID>", "BEHIND>", "RATE>", "URL", "ERROR"}
+	return newResourceList(app, "source", true, (*client.Client).Sources, header, func(s *wire.Source) []any {
+		rate := fmt.Sprintf("%g/s", s.Rate)
+		return []any{s.Tenant, s.Name, s.Status, s.Tasks, s.Refused, behind(s), rate, cli.Cut(s.URL, 60), cli.Cut(trouble(s.Error), 80)}
+	})
 }
 
 func behind(s *wire.Source) string {

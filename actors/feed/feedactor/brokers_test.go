@@ -13,8 +13,8 @@ import (
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
 	"github.com/open-autoglm/autoglm/actors/broker/client"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -178,7 +178,7 @@ func stopAtInvalid(t *testing.T, f *fixture) {
 	for range 2 {
 		s := f.until("s", func(s feed.State) bool { return s.Phase == feed.Paused })
 		require.Contains(t, s.Error.Message, "not a valid task")
-		f.say("s", feedactor.Resume{})
+		f.say("s", resourceactor.Resume{})
 	}
 }
 
@@ -200,10 +200,10 @@ func pauseAndResume(t *testing.T, f *fixture) {
 	f.disconnect()
 	room.Store(true)
 	f.send(append(texts(10, 20), "{}")...)
-	f.say("s", feedactor.Resume{})
+	f.say("s", resourceactor.Resume{})
 	f.until("s", func(s feed.State) bool { return s.Tasks >= 20 && s.Invalid == 1 && s.Behind == 0 })
 	once(t, f.yard, all)
-	f.say("s", feedactor.Delete{})
+	f.say("s", resourceactor.Delete{})
 	_, err := f.feeds.Get(t.Context(), "s")
 	require.Equal(t, fault.NotFound, fault.KindOf(err))
 }

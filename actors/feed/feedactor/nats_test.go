@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 )
 
 var natsScenarios = scenarios{
@@ -73,7 +73,7 @@ func natsTrimmed(t *testing.T, f *fixture) {
 	stream, err := f.nats().JS.Stream(t.Context(), f.topic)
 	require.NoError(t, err)
 	require.NoError(t, stream.Purge(t.Context(), jetstream.WithPurgeKeep(1)))
-	f.say("s", feedactor.Resume{})
+	f.say("s", resourceactor.Resume{})
 	f.has(1)
 	once(t, f.yard, []string{"c"})
 }

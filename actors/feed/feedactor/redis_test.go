@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 )
 
@@ -24,7 +24,7 @@ func redisTrimmed(t *testing.T, f *fixture) {
 		f.disconnect()
 		f.send(texts(0, 5)...)
 		require.NoError(t, f.server.(*brokertest.Redis).DB.XTrimMaxLen(t.Context(), f.topic, 1).Err())
-		f.say("s", feedactor.Resume{})
+		f.say("s", resourceactor.Resume{})
 		s := f.until("s", func(s feed.State) bool { return s.Tasks == 2+round && s.Behind == 0 })
 		require.Equal(t, 4+4*round, s.Lost)
 	}
@@ -66,10 +66,10 @@ func TestRedisLosesItsData(t *testing.T) {
 	y.until("s", func(s feed.State) bool { return s.Joined })
 	s.Send("in", brokertest.Texts("a")...)
 	y.has(1)
-	y.say("s", feedactor.Pause{})
+	y.say("s", resourceactor.Pause{})
 	require.NoError(t, s.DB.FlushAll(t.Context()).Err())
 	s.Send("in", brokertest.Texts("b", "c")...)
-	y.say("s", feedactor.Resume{})
+	y.say("s", resourceactor.Resume{})
 	y.has(3)
 	once(t, y, []string{"a", "b", "c"})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/broker/brokertest"
 	"github.com/open-autoglm/autoglm/actors/broker/client"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/feed"
 	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -147,7 +148,7 @@ func (y *yard) ended(ctx context.Context, whose, id string) (*task.Record, error
 // disconnect pauses the source, and waits until it has closed its consumer.
 func (y *yard) disconnect() {
 	y.t.Helper()
-	y.say("s", feedactor.Pause{})
+	y.say("s", resourceactor.Pause{})
 	require.Eventually(y.t, func() bool { return y.connected.Load() == 0 }, within, 10*time.Millisecond)
 }
 

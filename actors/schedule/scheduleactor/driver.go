@@ -8,7 +8,6 @@ import (
 	"github.com/open-autoglm/autoglm/actors/schedule"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
-	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -23,7 +22,7 @@ func (s *Schedules) pass(ctx context.Context, j *driver.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, passWithin)
 	defer cancel()
 	for {
-		st, version, err := s.kind.Load(cluster.Reader{Context: ctx, Router: s.o.Router}, id)
+		st, version, err := s.Load(ctx, id)
 		if err != nil || !st.Exists() {
 			return err
 		}

@@ -4,10 +4,9 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/entity/driver"
+	"github.com/open-autoglm/autoglm/actors/entity/resource"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/schedule"
-	"github.com/open-autoglm/autoglm/actors/tenant"
-	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -18,8 +17,6 @@ const KindName = "schedule"
 // IndexAll has the schedules of a tenant that are not deleted, by their ids.
 const IndexAll = "schedules"
 
-const snapshotEvery = 32 // rows: only the newest state counts
-
 // Key is the journal of a schedule.
 func Key(id string) persistence.Key { return persistence.Key{Kind: KindName, ID: id} }
 
@@ -29,10 +26,7 @@ type (
 		Plan *schedule.Plan `json:"plan"`
 		Life string         `json:"life"` // unique
 	}
-	Pause  struct{}
-	Resume struct{}
-	Delete struct{}
-	Fire   struct { // now, whatever the plan says
+	Fire struct { // now, whatever the plan says
 		Request string `json:"request"` // a repeat of it changes nothing
 	}
 )
@@ -45,85 +39,55 @@ type Report struct {
 	Submitted []schedule.Run     `json:"submitted,omitempty"`
 }
 
-// newKind describes the kind. drivers hear of a schedule when it has work, at least once every few seconds.
-func newKind(drivers *driver.Pool) *entity.Kind[schedule.State, schedule.Fact] {
-	b := behavior{drivers}
-	return &entity.Kind[schedule.State, schedule.Fact]{
-		Name:          KindName,
-		Apply:         schedule.State.Apply,
-		Behave:        func(schedule.State) entity.Behavior[schedule.State, schedule.Fact] { return b.serve },
-		Enter:         b.drive,
-		Index:         index,
-		Timer:         schedule.State.Wake,
-		Nap:           true,
-		SnapshotEvery: snapshotEvery,
-		Truncate:      true,
-		Types: cluster.NewTypes().Add("create", Create{}).Add("pause", Pause{}).Add("resume", Resume{}).Add("delete", Delete{}).Add("fire", Fire{}).
-			Add("report", Report{}).Add("state", schedule.State{}),
-	}
-}
-
-func index(id string, before, after schedule.State) []persistence.Index {
-	was, is := before.Exists(), after.Exists()
-	if was == is {
-		return nil
-	}
-	return []persistence.Index{{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: []byte(id), Delete: was}}
-}
-
-type behavior struct{ drivers *driver.Pool }
-
 type turn = entity.Context[schedule.State, schedule.Fact]
 
-func (b behavior) serve(c *turn) {
-	s := c.State()
-	switch m := c.Message().(type) {
-	case Create:
-		create(c, m)
-	case entity.Wake:
-		b.drive(c)
+var spec = &resourceactor.Spec[schedule.State, schedule.Fact]{
+	Name: KindName, Index: IndexAll, Max: SchedulesMax, PerTenant: true, Periodic: true,
+	Phase:  func(s schedule.State) resource.Phase { return phases[s.Phase] },
+	Change: change,
+	Create: Create{}, Report: Report{},
+	Other: map[string]resourceactor.Message[schedule.State, schedule.Fact]{"fire": Fire{}},
+}
+
+// phases translates the names that schedules have for their phases in snapshots and in the API.
+var phases = map[string]resource.Phase{
+	schedule.Active: resource.Running, schedule.Paused: resource.Paused, schedule.Deleted: resource.Deleted,
+}
+
+func change(s schedule.State, to resource.Phase, now time.Time) schedule.Fact {
+	switch to {
+	case resource.Paused:
+		return schedule.Fact{Event: schedule.EventPaused, At: now}
+	case resource.Running: // Runs that were due during the pause are skipped.
+		return schedule.Fact{Event: schedule.EventResumed, At: now, Next: s.Plan.Next(now)}
 	default:
-		if !s.Exists() {
-			c.Refuse(noSuch(tenant.Bare(c.ID())))
-			return
-		}
-		ask(c, m)
+		return schedule.Fact{Event: schedule.EventDeleted, At: now}
 	}
 }
 
-func create(c *turn, m Create) {
+// Event implements resourceactor.Creation.
+func (m Create) Event(c *turn) (schedule.Fact, error) {
+	if m.Plan == nil || m.Life == "" {
+		return schedule.Fact{}, fault.New(fault.Invalid, "schedule.create", c.ID(), "there is no plan")
+	}
+	return schedule.Fact{Event: schedule.EventCreated, At: c.Now(), Plan: m.Plan, Life: m.Life, Next: m.Plan.Next(c.Now())}, nil
+}
+
+// Same implements resourceactor.Creation.
+func (m Create) Same(s schedule.State) bool { return s.Plan.Same(m.Plan) }
+
+// Handle starts a manual run, unless the request has started one already.
+func (m Fire) Handle(c *turn) {
 	s := c.State()
+	r := schedule.Run{Planned: c.Now().UTC().Truncate(time.Second), Task: s.Plan.Name + "-" + s.Life + "-run-" + m.Request, ByHand: true}
 	switch {
-	case m.Plan == nil || m.Life == "":
-		c.Refuse(fault.New(fault.Invalid, "schedule.create", c.ID(), "there is no plan"))
-	case !s.Exists():
-		commit(c, schedule.Fact{Event: schedule.EventCreated, Plan: m.Plan, Life: m.Life, Next: m.Plan.Next(c.Now())})
-	case s.Plan.Same(m.Plan):
+	case len(s.Pending) >= pendingMax:
+		c.Refuse(fault.New(fault.Overloaded, "schedule.run", s.Plan.Name, "%d runs are waiting to be submitted", len(s.Pending)).
+			WithRemedy("try again later"))
+	case knows(&s, r.Task):
 		c.Reply(s)
 	default:
-		c.Refuse(fault.New(fault.Conflict, "schedule.create", c.ID(), "a schedule with this name but other settings already exists").
-			WithRemedy("delete it first, or use another name"))
-	}
-}
-
-func ask(c *turn, msg any) {
-	s := c.State()
-	switch m := msg.(type) {
-	case Pause:
-		once(c, s.Phase == schedule.Paused, schedule.Fact{Event: schedule.EventPaused})
-	case Resume: // the times that passed meanwhile were not wanted
-		once(c, s.Phase == schedule.Active, schedule.Fact{Event: schedule.EventResumed, Next: s.Plan.Next(c.Now())})
-	case Delete:
-		commit(c, schedule.Fact{Event: schedule.EventDeleted})
-	case Fire:
-		if len(s.Pending) >= pendingMax {
-			c.Refuse(fault.New(fault.Overloaded, "schedule.run", s.Plan.Name, "%d runs are waiting to be submitted", len(s.Pending)).WithRemedy("try again later"))
-			return
-		}
-		r := schedule.Run{Planned: c.Now().UTC().Truncate(time.Second), Task: s.Plan.Name + "-" + s.Life + "-run-" + m.Request, ByHand: true}
-		once(c, knows(&s, r.Task), schedule.Fact{Event: schedule.EventRan, Run: &r})
-	case Report:
-		report(c, m)
+		resourceactor.Commit(c, schedule.Fact{Event: schedule.EventRan, At: c.Now(), Run: &r})
 	}
 }
 
@@ -140,42 +104,14 @@ func knows(s *schedule.State, id string) bool {
 	return false
 }
 
-// once commits f unless what it asks for is so already.
-func once(c *turn, already bool, f schedule.Fact) {
-	if already {
-		c.Reply(c.State())
-		return
-	}
-	commit(c, f)
-}
-
-func commit(c *turn, f schedule.Fact) {
-	f.At = c.Now()
-	c.Commit(f)
-	c.ReplyWith(func(s schedule.State) any { return s })
-}
-
-func report(c *turn, m Report) {
+// Handle commits what the driver did, if the state has not changed since the driver read it.
+func (m Report) Handle(c *turn) {
 	switch {
 	case m.Epoch != c.Epoch() || m.Version != c.Version():
 		c.Refuse(fault.New(fault.Conflict, "schedule.report", c.ID(), "it is about another state than that of now"))
 	case m.Decision != nil:
-		commit(c, schedule.Fact{Event: schedule.EventDecided, Decision: m.Decision})
+		resourceactor.Commit(c, schedule.Fact{Event: schedule.EventDecided, At: c.Now(), Decision: m.Decision})
 	default:
-		commit(c, schedule.Fact{Event: schedule.EventSubmitted, Submitted: m.Submitted})
+		resourceactor.Commit(c, schedule.Fact{Event: schedule.EventSubmitted, At: c.Now(), Submitted: m.Submitted})
 	}
-}
-
-// drive sees to it that a driver works when there is something to do: after each commit but its own, after waking up, and when the timer rings.
-func (b behavior) drive(c *turn) {
-	if _, driven := c.Message().(Report); driven && !c.Recovered() {
-		return
-	}
-	if at := c.State().Wake(); !at.IsZero() && !at.After(c.Now()) {
-		b.drivers.Ensure(c.ID(), c.Owner())
-	}
-}
-
-func noSuch(name string) *fault.Error {
-	return fault.New(fault.NotFound, "schedule", name, "no such schedule")
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/schedule"
 	"github.com/open-autoglm/autoglm/actors/schedule/scheduleactor"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -197,21 +198,21 @@ func TestASchedulesLife(t *testing.T) {
 	y.book.end(hand)
 
 	// While it is paused nothing fires; resumed, what passed stays passed.
-	require.Equal(t, schedule.Paused, y.say(scheduleactor.Pause{}).Phase)
+	require.Equal(t, schedule.Paused, y.say(resourceactor.Pause{}).Phase)
 	y.advance(3 * time.Hour)
-	s = y.say(scheduleactor.Resume{})
+	s = y.say(resourceactor.Resume{})
 	require.Equal(t, time.Date(2026, 3, 4, 6, 0, 0, 0, time.UTC), s.Next)
 	require.Len(t, y.book.all(), 2)
 
 	// Deleted, its name is free; the next one's tasks are others.
-	y.say(scheduleactor.Delete{})
+	y.say(resourceactor.Delete{})
 	_, err = y.all[0].Get(t.Context(), "s")
 	require.Equal(t, fault.NotFound, fault.KindOf(err))
-	all, err := y.all[0].List(t.Context())
+	all, err := y.all[0].List(t.Context(), tenant.Default)
 	require.NoError(t, err)
 	require.Empty(t, all)
 	require.NotEqual(t, s.Life, y.create(nil).Life)
-	all, err = y.all[0].List(t.Context())
+	all, err = y.all[0].List(t.Context(), tenant.Default)
 	require.NoError(t, err)
 	require.Len(t, all, 1)
 }
@@ -262,7 +263,7 @@ func TestTenantsHaveSchedulesOfTheirOwn(t *testing.T) {
 	_, err := y.all[0].Create(acme, schedule.Plan{Name: "s", Cron: "0 * * * *", Task: &task.Spec{Prompt: "other"}})
 	require.NoError(t, err)
 	for _, ctx := range []context.Context{t.Context(), acme} {
-		all, err := y.all[0].List(ctx)
+		all, err := y.all[0].List(ctx, tenant.From(ctx))
 		require.NoError(t, err)
 		require.Len(t, all, 1)
 	}
@@ -360,7 +361,7 @@ func TestOwnersThatComeAndGo(t *testing.T) {
 		y.until(func(s schedule.State) bool { return s.Fired >= fired })
 		y.nodes.Move(moves.IntN(3))
 	}
-	y.say(scheduleactor.Pause{})
+	y.say(resourceactor.Pause{})
 	s := y.until(func(s schedule.State) bool { return len(s.Pending) == 0 })
 	close(stop)
 	wg.Wait()

@@ -10,5 +10,5 @@ import (
 
 // A schedule that there is not is named once.
 func TestAMissingScheduleIsNamedOnce(t *testing.T) {
-	require.Equal(t, "nope: no such schedule", fault.Plain(noSuch("nope")))
+	require.Equal(t, "nope: no such schedule", fault.Plain(spec.NotFound("nope")))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/sink/sinkactor"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -104,7 +105,7 @@ func TestPauseAndResume(t *testing.T) {
 	y := newYard(t)
 	name := y.create(func(*sink.Definition) {})
 	for range 2 { // twice is harmless
-		s, err := y.sinks.Say(t.Context(), name, sinkactor.Pause{})
+		s, err := y.sinks.Say(t.Context(), name, resourceactor.Pause{})
 		require.NoError(t, err)
 		require.Equal(t, sink.Paused, s.Phase)
 	}
@@ -114,14 +115,14 @@ func TestPauseAndResume(t *testing.T) {
 	s, err := y.sinks.Get(t.Context(), name)
 	require.NoError(t, err)
 	require.Zero(t, s.Count)
-	_, err = y.sinks.Say(t.Context(), name, sinkactor.Resume{})
+	_, err = y.sinks.Say(t.Context(), name, resourceactor.Resume{})
 	require.NoError(t, err)
 	y.delivered(name, 4)
 
 	all, err := y.sinks.List(t.Context(), "")
 	require.NoError(t, err)
 	require.Len(t, all, 2)
-	require.Equal(t, "other", all[0].Def.Name)
+	require.Equal(t, "other", all[0].State.Def.Name)
 }
 
 // TestANameThatIsTakenAgain: what was written stays, and the new one writes other objects.
@@ -134,9 +135,9 @@ func TestANameThatIsTakenAgain(t *testing.T) {
 	require.NoError(t, err, "the same again")
 	_, err = y.sinks.Create(t.Context(), sink.Definition{Name: name, URL: "file:///elsewhere"})
 	require.Equal(t, fault.Conflict, fault.KindOf(err))
-	_, err = y.sinks.Say(t.Context(), name, sinkactor.Delete{})
+	_, err = y.sinks.Say(t.Context(), name, resourceactor.Delete{})
 	require.NoError(t, err)
-	for _, msg := range []any{sinkactor.Delete{}, sinkactor.Pause{}, sinkactor.Get{}} {
+	for _, msg := range []any{resourceactor.Delete{}, resourceactor.Pause{}, sinkactor.Get{}} {
 		_, err = y.sinks.Say(t.Context(), name, msg)
 		require.Equal(t, fault.NotFound, fault.KindOf(err))
 	}

@@ -1,10 +1,12 @@
 package sinkactor
 
 import (
+	"time"
+
 	"github.com/open-autoglm/autoglm/actors/entity"
-	"github.com/open-autoglm/autoglm/actors/entity/driver"
+	"github.com/open-autoglm/autoglm/actors/entity/resource"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
-	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -14,8 +16,6 @@ const KindName = "sink"
 
 // IndexAll has all sinks that are not deleted, of all tenants, by their ids.
 const IndexAll = "sinks"
-
-const snapshotEvery = 32 // rows: only the newest state counts
 
 // Key is the journal of a sink.
 func Key(name string) persistence.Key { return persistence.Key{Kind: KindName, ID: name} }
@@ -27,10 +27,7 @@ type (
 		Life   string           `json:"life"`   // unique
 		Cursor string           `json:"cursor"` // where it starts
 	}
-	Get    struct{}
-	Pause  struct{}
-	Resume struct{}
-	Delete struct{}
+	Get struct{}
 )
 
 // Report is what a driver did. What is true already changes nothing; what does not fit any more is refused with a conflict.
@@ -40,105 +37,36 @@ type Report struct {
 	Facts []sink.Fact `json:"facts"`
 }
 
-// newKind describes the kind. drivers hear from it when a sink has work, at least once every few seconds.
-func newKind(drivers *driver.Pool) *entity.Kind[sink.State, sink.Fact] {
-	b := behavior{drivers}
-	return &entity.Kind[sink.State, sink.Fact]{
-		Name:          KindName,
-		Apply:         sink.State.Apply,
-		Behave:        func(sink.State) entity.Behavior[sink.State, sink.Fact] { return b.serve },
-		Enter:         b.drive,
-		Index:         index,
-		Timer:         sink.State.Wake,
-		SnapshotEvery: snapshotEvery,
-		Truncate:      true,
-		Types: cluster.NewTypes().Add("create", Create{}).Add("get", Get{}).Add("pause", Pause{}).Add("resume", Resume{}).
-			Add("delete", Delete{}).Add("report", Report{}).Add("state", sink.State{}),
+type actorContext = entity.Context[sink.State, sink.Fact]
+
+var spec = &resourceactor.Spec[sink.State, sink.Fact]{
+	Name: KindName, Index: IndexAll, Max: SinksMax,
+	Phase: func(s sink.State) resource.Phase { return s.Phase },
+	Change: func(_ sink.State, to resource.Phase, now time.Time) sink.Fact {
+		return sink.Fact{Event: eventTo[to], At: now}
+	},
+	Create: Create{}, Report: Report{},
+	Other: map[string]resourceactor.Message[sink.State, sink.Fact]{"get": Get{}},
+}
+
+var eventTo = map[resource.Phase]sink.Event{sink.Paused: sink.PauseAsked, sink.Running: sink.ResumeAsked, sink.Deleted: sink.DeleteAsked}
+
+// Event implements resourceactor.Creation.
+func (m Create) Event(c *actorContext) (sink.Fact, error) {
+	if m.Def == nil || m.Life == "" {
+		return sink.Fact{}, fault.New(fault.Invalid, "sink.create", c.ID(), "there is no definition")
 	}
+	return sink.Fact{Event: sink.Created, At: c.Now(), Def: m.Def, Life: m.Life, Cursor: m.Cursor}, nil
 }
 
-func index(id string, before, after sink.State) []persistence.Index {
-	was, is := existing(&before), existing(&after)
-	if was == is {
-		return nil
-	}
-	return []persistence.Index{{Name: IndexAll, Key: []byte(id), Delete: was}}
-}
+// Same implements resourceactor.Creation.
+func (m Create) Same(s sink.State) bool { return s.Def.Same(m.Def) }
 
-func existing(s *sink.State) bool { return s.Phase == sink.Running || s.Phase == sink.Paused }
+// Handle replies with the state.
+func (Get) Handle(c *actorContext) { c.Reply(c.State()) }
 
-type behavior struct{ drivers *driver.Pool }
-
-func (b behavior) serve(c *entity.Context[sink.State, sink.Fact]) {
-	s := c.State()
-	switch m := c.Message().(type) {
-	case Create:
-		create(c, m)
-	case entity.Wake: // for a deleted one: a timer row that outlived what it was for
-		b.drive(c)
-	default:
-		if !existing(&s) {
-			c.Refuse(noSuch(c.ID()))
-			return
-		}
-		ask(c, m)
-	}
-}
-
-func create(c *entity.Context[sink.State, sink.Fact], m Create) {
-	s := c.State()
-	switch {
-	case m.Def == nil || m.Life == "":
-		c.Refuse(fault.New(fault.Invalid, "sink.create", c.ID(), "there is no definition"))
-	case !existing(&s):
-		commit(c, sink.Fact{Event: sink.Created, Def: m.Def, Life: m.Life, Cursor: m.Cursor})
-	case s.Def.Same(m.Def):
-		c.Reply(s)
-	default:
-		c.Refuse(fault.New(fault.Conflict, "sink.create", c.ID(), "a sink with this name but other settings already exists").
-			WithRemedy("delete it first, or use another name"))
-	}
-}
-
-func ask(c *entity.Context[sink.State, sink.Fact], msg any) {
-	s := c.State()
-	switch m := msg.(type) {
-	case Get:
-		c.Reply(s)
-	case Pause:
-		once(c, s.Phase == sink.Paused, sink.Fact{Event: sink.PauseAsked})
-	case Resume:
-		once(c, s.Phase == sink.Running, sink.Fact{Event: sink.ResumeAsked})
-	case Delete:
-		commit(c, sink.Fact{Event: sink.DeleteAsked})
-	case Report:
-		report(c, m)
-	}
-}
-
-// once commits f unless what it asks for is so already.
-func once(c *entity.Context[sink.State, sink.Fact], already bool, f sink.Fact) {
-	if already {
-		c.Reply(c.State())
-		return
-	}
-	commit(c, f)
-}
-
-func commit(c *entity.Context[sink.State, sink.Fact], fs ...sink.Fact) {
-	for _, f := range fs {
-		f.At = c.Now()
-		c.Commit(f)
-	}
-	c.ReplyWith(func(s sink.State) any { return s })
-}
-
-func noSuch(name string) *fault.Error {
-	return fault.New(fault.NotFound, "sink", name, "no such sink: %.80q", name).WithRemedy("run autoglm sink list for the sinks of all tenants; set the tenant with --tenant (in the API: ?tenant=)")
-}
-
-// report commits what a driver did, if the driver is the one of this owner and of this sink.
-func report(c *entity.Context[sink.State, sink.Fact], m Report) {
+// Handle commits what a driver did, if the driver is the one of this owner and of this sink.
+func (m Report) Handle(c *actorContext) {
 	s := c.State()
 	if m.Epoch != c.Epoch() || m.Life != s.Life {
 		c.Refuse(fault.New(fault.Conflict, "sink.report", c.ID(), "it is of a driver that was replaced"))
@@ -151,7 +79,10 @@ func report(c *entity.Context[sink.State, sink.Fact], m Report) {
 	case len(news) == 0:
 		c.Reply(s)
 	default:
-		commit(c, news...)
+		for i := range news {
+			news[i].At = c.Now()
+		}
+		resourceactor.Commit(c, news...)
 	}
 }
 
@@ -182,14 +113,4 @@ func knows(s *sink.State, f *sink.Fact) bool {
 		return f.Cursor == s.Cursor
 	}
 	return false
-}
-
-// drive sees to it that a driver works: after each commit, after waking up, and again while the sink runs.
-func (b behavior) drive(c *entity.Context[sink.State, sink.Fact]) {
-	if _, driven := c.Message().(Report); driven && !c.Recovered() { // a driver knows what it said
-		return
-	}
-	if s := c.State(); s.Phase != sink.None {
-		b.drivers.Ensure(c.ID(), c.Owner()) // also when there is nothing to do any more: the driver is to hear of it
-	}
 }

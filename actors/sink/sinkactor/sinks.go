@@ -1,23 +1,19 @@
 package sinkactor
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
+	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
-	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -46,23 +42,18 @@ type Options struct {
 
 // Sinks drives the sinks whose shards this node owns, and is how clients reach all of them. It is safe for many goroutines.
 type Sinks struct {
-	o    Options
-	kind *entity.Kind[sink.State, sink.Fact]
-	*driver.Pool
+	o Options
+	*resourceactor.Manager[sink.State, sink.Fact]
 }
 
 // New makes the sinks of a node. Start begins to drive them.
 func New(o Options) *Sinks {
 	s, stored := &Sinks{o: o}, new(sync.Map)
-	s.Pool = driver.New(driver.Options{Kind: KindName, Log: o.Log, Work: func(ctx context.Context, j *driver.Job) error {
+	s.Manager = resourceactor.New(spec, o.Router, o.Now, driver.Options{Log: o.Log, Work: func(ctx context.Context, j *driver.Job) error {
 		return (&delivery{Options: &s.o, Job: j, stored: stored}).run(ctx)
 	}})
-	s.kind = newKind(s.Pool)
 	return s
 }
-
-// Kind is to be registered with the cluster.
-func (s *Sinks) Kind() cluster.Kind { return s.kind.Register() }
 
 // Create makes a sink. The same definition again is harmless, another one under the same name a Conflict.
 func (s *Sinks) Create(ctx context.Context, d sink.Definition) (sink.State, error) {
@@ -91,15 +82,7 @@ func (s *Sinks) Create(ctx context.Context, d sink.Definition) (sink.State, erro
 			m.Cursor = d.From
 		}
 	}
-	st, w, err := s.kind.First(id, m, s.o.Now)
-	if err != nil {
-		return sink.State{}, err
-	}
-	err = s.o.Router.Create(ctx, []persistence.Write{w})[0]
-	if fault.KindOf(err) == fault.Conflict { // there is one, or there was
-		return entity.Answer[sink.State](s.o.Router.Ask(ctx, Key(id), m))
-	}
-	return st, err
+	return s.Add(ctx, d.Name, m)
 }
 
 // try writes to the destination of a sink that is new. One that exists may be created again while its destination is down.
@@ -107,7 +90,7 @@ func (s *Sinks) try(ctx context.Context, id string, d *sink.Definition) error {
 	if s.o.Try == nil {
 		return nil
 	}
-	_, err := s.whole(ctx, id)
+	_, err := s.GetByID(ctx, id)
 	if fault.KindOf(err) != fault.NotFound {
 		return err
 	}
@@ -126,7 +109,7 @@ func (s *Sinks) room(ctx context.Context, id string, d *sink.Definition) error {
 		if string(r.Key) == id {
 			return nil
 		}
-		other, err := s.whole(ctx, string(r.Key))
+		other, err := s.GetByID(ctx, string(r.Key))
 		switch {
 		case fault.KindOf(err) == fault.NotFound: // deleted meanwhile
 		case err != nil:
@@ -136,95 +119,22 @@ func (s *Sinks) room(ctx context.Context, id string, d *sink.Definition) error {
 		}
 	}
 	if len(rows) >= SinksMax {
-		return fault.New(fault.Overloaded, "sink.create", tenant.Bare(id), "there are %d sinks, which is the maximum (sinks_max)", SinksMax).WithRemedy("delete one: autoglm sink list")
+		return spec.TooMany(d.Name)
 	}
 	return nil
 }
 
-// Get folds the sink's journal; it wakes nothing.
-func (s *Sinks) Get(ctx context.Context, name string) (sink.State, error) {
-	if !sink.IsName(name) {
-		return sink.State{}, noSuch(name)
-	}
-	return s.whole(ctx, tenant.Own(ctx, name))
-}
-
-// whole is Get by a whole id.
-func (s *Sinks) whole(ctx context.Context, id string) (sink.State, error) {
-	st, _, err := s.kind.Load(cluster.Reader{Context: ctx, Router: s.o.Router}, id)
-	if err == nil && !existing(&st) {
-		err = noSuch(tenant.Bare(id))
-	}
-	return st, err
-}
-
-// Owned is a sink with whose results it takes.
-type Owned struct {
-	Tenant string
-	sink.State
-}
-
-// List returns all sinks of a tenant or (whose "") of all, by tenant and name.
-func (s *Sinks) List(ctx context.Context, whose string) (all []Owned, err error) {
-	rows, err := s.o.Router.Newest(ctx, IndexAll, nil, SinksMax+1, nil)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range rows {
-		owner := tenant.Of(string(r.Key))
-		if whose != "" && owner != whose {
-			continue
-		}
-		st, err := s.whole(ctx, string(r.Key))
-		if fault.KindOf(err) == fault.NotFound {
-			continue // deleted meanwhile
-		}
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, Owned{owner, st})
-	}
-	slices.SortStableFunc(all, func(a, b Owned) int {
-		return cmp.Or(strings.Compare(a.Tenant, b.Tenant), strings.Compare(a.Def.Name, b.Def.Name))
-	})
-	return all, nil
-}
-
 // Cursors returns up to where each sink of the cluster has delivered, by its whole id: what is behind must not go away. One that is paused holds its place.
 func (s *Sinks) Cursors(ctx context.Context) (map[string]string, error) {
-	rows, err := s.o.Router.Newest(ctx, IndexAll, nil, SinksMax+1, nil)
+	all, err := s.List(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	all := make(map[string]string, len(rows))
-	for _, r := range rows {
-		id := string(r.Key)
-		st, err := s.whole(ctx, id)
-		switch {
-		case fault.KindOf(err) == fault.NotFound: // deleted meanwhile
-		case err != nil:
-			return nil, err
-		default:
-			all[id] = st.Cursor
-		}
+	cursors := make(map[string]string, len(all))
+	for _, e := range all {
+		cursors[tenant.Join(e.Tenant, e.Name)] = e.State.Cursor
 	}
-	return all, nil
-}
-
-// In walks the sinks of a shard, of all tenants, until f returns false. scan is that of the shard.
-func In(scan taskactor.Scan, f func(id string) bool) error {
-	return scan(IndexAll, nil, nil, func(key, _ []byte) bool { return f(string(key)) })
-}
-
-// Whole is Get by a whole id.
-func (s *Sinks) Whole(ctx context.Context, id string) (sink.State, error) { return s.whole(ctx, id) }
-
-// Say sends a sink Pause, Resume or Delete.
-func (s *Sinks) Say(ctx context.Context, name string, msg any) (sink.State, error) {
-	if !sink.IsName(name) {
-		return sink.State{}, noSuch(name)
-	}
-	return entity.Answer[sink.State](s.o.Router.Ask(ctx, Key(tenant.Own(ctx, name)), msg))
+	return cursors, nil
 }
 
 // lookMax bounds how many results Waiting looks at: a sink may want few of many.
