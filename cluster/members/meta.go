@@ -43,7 +43,7 @@ type meta struct {
 func encodeMeta(m Member) ([]byte, error) {
 	all := meta{Format: metaFormat, Node: m.Node, Boot: m.Boot, Cluster: m.Cluster, Shards: m.Shards,
 		Founded: m.Founded, Raft: m.Raft, Remote: m.Remote, HTTP: m.HTTP, Zone: m.Zone, Version: m.Version,
-		Engines: m.Engines, Leaving: m.Leaving, Stopping: m.Stopping, Lineage: m.Lineage, Keys: m.Keys, Knows: m.Knows, Tools: m.Tools}
+		Engines: m.Engines, Leaving: m.Leaving, Stopping: m.Stopping, Lineage: m.Lineage, Keys: m.Keys, Tools: m.Tools, Knows: m.Knows}
 	b, err := json.Marshal(all)
 	if err != nil {
 		return nil, &fault.Error{Op: "members.meta", Key: m.Name, Kind: fault.Invalid, Err: err}
