@@ -49,7 +49,8 @@ var nextVersion = []mutant.Edit{
 	{File: "actors/pipeline/taskactor/types.go", Old: "\tAdd(\"cancel\", (*task.Cancel)(nil)).\n", New: "\tAdd(\"cancel\", (*task.Cancel)(nil)).\n\tAdd(\"note\", (*task.Note)(nil)).\n"},
 	{File: "actors/task/message.go", Old: "// Dropped answers a Done or Lost", New: "type Note struct {\n\tText string `json:\"text\"`\n}\n\n// Dropped answers a Done or Lost"},
 	{File: "actors/taskservice/submit.go", Old: "\t\t\te.out.Version, e.out.State = 1, task.Pending\n",
-		New: "\t\t\te.out.Version, e.out.State = 1, task.Pending\n\t\t\ts.o.System.Router.Tell(taskactor.Key(e.id), &task.Note{Text: \"next\"})\n"},
+		New: "\t\t\te.out.Version, e.out.State = 1, task.Pending\n" +
+			"\t\t\ts.o.System.Router.Tell(taskactor.Key(e.id), &task.Note{Text: \"next\"})\n"},
 	{File: "actors/pipeline/taskactor/task.go", Old: "\tcase *task.Cancel:\n\t\tc.Commit(task.Fact{Event: task.CancelAsked, At: clock(c), Reason: m.Reason})\n",
 		New: "\tcase *task.Note:\n\t\tc.Commit(task.Fact{Event: task.Noted, At: clock(c), Skip: true, Note: m.Text})\n\tcase *task.Cancel:\n\t\tc.Commit(task.Fact{Event: task.CancelAsked, At: clock(c), Reason: m.Reason})\n"},
 	{File: "actors/pipeline/taskactor/task.go", Old: "\tcase *Claim:\n\t\tc.Refuse(fault.New(fault.Conflict, \"task.claim\", c.ID(), \"attempt %d is already running\", r.Attempt))\n",
