@@ -8,7 +8,7 @@
 //
 // The tree:
 //
-//	root ─┬─ shard 0 … n-1 ── entities awake      (package cluster, entity, tasks)
+//	root ─┬─ shard 0 … n-1 ── entities awake      (package cluster, entity, taskactor)
 //	      ├─ dispatcher                           (package dispatch)
 //	      └─ inference actor, one an engine       (package engine)
 //
