@@ -95,7 +95,8 @@ func (d *worker) store(ctx context.Context, s State) (Fact, error) {
 	case err != nil:
 		return Fact{}, err
 	}
-	head := cellsHead{Columns: t.Columns(), Wide: x.wide || slices.ContainsFunc(t.Columns(), columns.Wide), Refused: x.refused, Rows: x.rows,
+	head := cellsHead{Columns: t.Columns(), Wide: x.wide || slices.ContainsFunc(t.Columns(), columns.Wide),
+		Refused: x.refused, Rows: x.rows,
 		Counted: true}
 	body, err := cells.reader(head)
 	if err != nil {

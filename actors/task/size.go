@@ -22,7 +22,8 @@ func (r *Record) SizeMax() int {
 		}
 	}
 	for _, a := range r.Answers {
-		n += textSize(a.Text) + textSize(a.Reasoning) + textSize(a.Warning) + len(a.Body) + textSize(a.Model) + placeSize(a.Second) + 9*sizePart
+		n += textSize(a.Text) + textSize(a.Reasoning) + textSize(a.Warning) + len(a.Body) + textSize(a.Model) +
+			placeSize(a.Second) + 9*sizePart
 	}
 	if p := r.Repair; p != nil {
 		n += textSize(p.Text) + textSize(p.Error)

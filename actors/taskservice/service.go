@@ -26,7 +26,9 @@ type Options struct {
 	Now    func() time.Time // the wall clock
 	Log    *slog.Logger     // nil: nothing is logged
 
-	Params      func() error                                                   // refuses reasoning_effort and params while a living node would ignore them
+	// Params refuses reasoning_effort and params while a living node would ignore them.
+	Params func() error
+
 	EnginesOf   func(ctx context.Context, nodes []cluster.Peer) Served         // what engines of other nodes serve
 	DataURL     func(url string) error                                         // refuses a URL that may never be read
 	CallbackURL func(url string) error                                         // refuses a URL that may never be called

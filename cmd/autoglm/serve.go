@@ -36,7 +36,8 @@ func newServe(app *cli.App) *cobra.Command {
 		Long: "Runs a node until SIGTERM or Ctrl-C. It then accepts no new requests, waits for running tasks (--drain) and stops.\n" +
 			"A second signal stops it immediately. Accepted tasks are not lost in either case.\n\n" +
 			"Settings are read from flags, then from the environment (AUTOGLM_HTTP_LISTEN for http.listen), then from --config. --print-config\n" +
-			"shows all settings with their descriptions. --max-tokens, --temperature, --reasoning-effort, --param and --gpu apply to all engines.\n\n" +
+			"shows all settings with their descriptions. --max-tokens, --temperature, --reasoning-effort, --param and --gpu " +
+			"apply to all engines.\n\n" +
 			"--model downloads a model that is not on this machine. If llama-server is installed and can use a GPU, it runs the model.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -107,7 +108,8 @@ func pullModels(ctx context.Context, app *cli.App, c *node.Config) error {
 }
 
 // modelUsage describes the flag --model.
-const modelUsage = "`model` of the embedded engine: OWNER/REPO[:QUANT] or a URL on a hub, a GGUF file, or a folder (default: the shipped model)"
+const modelUsage = "`model` of the embedded engine: OWNER/REPO[:QUANT] or a URL on a hub, a GGUF file, or a folder " +
+	"(default: the shipped model)"
 
 // flags adds the flags that are settings.
 func (s *settingsFrom) flags(cmd *cobra.Command) {

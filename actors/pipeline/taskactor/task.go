@@ -136,7 +136,8 @@ func (t *Task) pending(c *context) {
 		until := now.Add(lease)
 		c.Commit(task.Fact{Event: task.Claimed, At: now, Attempt: r.Attempt + 1, Epoch: c.Epoch(), Node: m.Node, Boot: m.Boot, Engine: m.Engine, Until: until})
 		c.ReplyWith(func(r task.Record) any {
-			return &task.Work{ID: c.ID(), Attempt: r.Attempt, Epoch: r.Epoch, Lease: until, Left: lease, Timeout: timeout, Limit: limit, Record: r}
+			return &task.Work{ID: c.ID(), Attempt: r.Attempt, Epoch: r.Epoch, Lease: until, Left: lease, Timeout: timeout,
+				Limit: limit, Record: r}
 		})
 	case *task.Cancel:
 		c.Commit(task.Fact{Event: task.CancelAsked, At: clock(c), Reason: m.Reason})
