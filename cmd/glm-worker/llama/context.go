@@ -6,15 +6,18 @@ package llama
 // // control is shared between a running computation and other threads.
 // struct control { uint64_t operations; bool abort; };
 //
-// // llama.cpp calls after_operation after each operation of the model, and stops if it returns
-// true. static bool after_operation(struct control *c) {
+// // llama.cpp calls this after each operation of the model, and stops if it returns true.
+// static bool after_operation(struct control *c) {
 //     __atomic_fetch_add(&c->operations, 1, __ATOMIC_RELAXED);
 //     return __atomic_load_n(&c->abort, __ATOMIC_RELAXED);
 // }
 // static void *after_operation_address(void) { return after_operation; }
-// static uint64_t operations_of(struct control *c) { return __atomic_load_n(&c->operations,
-// __ATOMIC_RELAXED); } static void request_abort(struct control *c) { __atomic_store_n(&c->abort,
-// true, __ATOMIC_RELAXED); }
+// static uint64_t operations_of(struct control *c) {
+//     return __atomic_load_n(&c->operations, __ATOMIC_RELAXED);
+// }
+// static void request_abort(struct control *c) {
+//     __atomic_store_n(&c->abort, true, __ATOMIC_RELAXED);
+// }
 import "C"
 
 import (
