@@ -3,7 +3,6 @@ package task
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"iter"
 	"strings"
@@ -138,7 +137,7 @@ func (r *Record) Timeout() time.Duration {
 
 // toolJSONSize bounds the JSON of a tool from above.
 func toolJSONSize(t Tool) int {
-	b, _ := json.Marshal(t) // A tool without valid JSON cannot be stored or sent either.
+	b, _ := encodeUnescaped(t) // A tool without valid JSON cannot be stored or sent either.
 	return len(t.Kind()) + len(b) + sizePart
 }
 
