@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -166,7 +165,23 @@ type parquetWriter struct {
 	rows int
 }
 
+// checkParquetOutput is the part of CheckOutput for Parquet.
+func checkParquetOutput(_ *Source, o Output, l layout) error {
+	seen := make(map[string]bool, len(l.names))
+	for _, name := range l.names {
+		if seen[name] {
+			return fault.New(fault.Invalid, "sheet.write", o.Name, "two columns have the name %q, which Parquet does not allow", name).
+				WithRemedy("rename one of them, or write CSV")
+		}
+		seen[name] = true
+	}
+	return nil
+}
+
 func newParquet(w io.Writer, s *Source, l layout) (Writer, error) {
+	if err := checkParquetOutput(s, Output{}, l); err != nil {
+		return nil, err
+	}
 	p := &parquetWriter{l: l, from: make([]part, len(l.names))}
 	if in, ok := s.Reader.(*parquetReader); ok {
 		copy(p.from, in.parts)
@@ -176,9 +191,6 @@ func newParquet(w io.Writer, s *Source, l layout) (Writer, error) {
 	}
 	o := ordered{Group: parquet.Group{}}
 	for i, name := range l.names {
-		if slices.Index(l.names, name) < i {
-			return nil, fault.New(fault.Invalid, "sheet.write", "", "two columns have the name %q, which Parquet does not allow", name).WithRemedy("rename one of them, or write CSV")
-		}
 		f := p.from[i].field
 		if f == nil {
 			f = parquet.Group{name: parquet.Optional(parquet.String())}.Fields()[0]

@@ -52,14 +52,6 @@ type Row struct {
 	raw   any // how the format that it was read from has it
 }
 
-// Find returns the place of a column, -1 where there is none. A name may differ in case and in blanks around it.
-func Find(columns []string, name string) int {
-	if i := slices.Index(columns, name); i >= 0 {
-		return i
-	}
-	return slices.IndexFunc(columns, func(c string) bool { return strings.EqualFold(strings.TrimSpace(c), strings.TrimSpace(name)) })
-}
-
 // Cell returns the cell in a column that Find finds.
 func (r Row) Cell(columns []string, name string) string {
 	if i := Find(columns, name); i >= 0 && i < len(r.Cells) {
@@ -80,6 +72,11 @@ type Reader interface {
 type Options struct {
 	Encoding string // of text; "": it is detected
 	Sheet    string // of a workbook; "": the first one
+
+	HeaderRow int  // the row with the names, from 1, as a spreadsheet program counts; 0: it is guessed
+	NoHeader  bool // the first row is data, and the columns are column_1, column_2 and so on
+
+	Wanted []string // the columns that the questions name; used only for Source.Hint
 
 	Flags       bool  // errors name Encoding and Sheet as flags of a command, else as fields of a request
 	DetectMax   int64 // bytes of a text that are searched for characters beyond ASCII, which tell its charset; 0: all
@@ -111,6 +108,10 @@ type Source struct {
 	Sheet     string   // of a workbook: the one that is read
 	Sheets    []string // of a workbook
 	Unpacked  int64    // bytes of the files in a workbook, where it has limits
+	Header    []string // the header row as written, if Columns come from one; see nameColumns
+	Notes     []string // for the user; reading and writing add to them; see Note
+	Hint      string   // the remedy if a column of Options.Wanted is missing, such as another sheet
+	noted     map[string][]string
 	file      File
 	dir       string
 	separator byte
@@ -216,9 +217,10 @@ type Writer interface {
 	Close() error
 }
 
-// WriterOptions say what a text file is like.
+// WriterOptions say what a file is like.
 type WriterOptions struct {
-	Mark bool // begin with a byte order mark, by which Excel knows UTF-8
+	Name string // as in Output
+	Mark bool   // begin with a byte order mark, by which Excel knows UTF-8
 }
 
 // layout tells where the values of added columns go.
@@ -226,17 +228,26 @@ type layout struct {
 	names  []string // of all columns
 	places []int    // of each added column
 	added  []Added
+	isBare []bool // for each column
 }
 
 func layoutOf(columns []string, added []Added) layout {
 	l := layout{names: slices.Clone(columns), added: added}
+	places := make(map[string]int, len(columns))
+	for at, name := range slices.Backward(columns) {
+		places[name] = at
+	}
 	for _, a := range added {
-		at := slices.Index(l.names, a.Name)
-		if at < 0 {
+		at, ok := places[a.Name]
+		if !ok {
 			at = len(l.names)
-			l.names = append(l.names, a.Name)
+			l.names, places[a.Name] = append(l.names, a.Name), at
 		}
 		l.places = append(l.places, at)
+	}
+	l.isBare = make([]bool, len(l.names))
+	for i, at := range l.places {
+		l.isBare[at] = added[i].Bare
 	}
 	return l
 }
@@ -253,8 +264,7 @@ func (l *layout) cells(row Row, values []string) []string {
 
 // bare tells whether the values of a column are numbers or booleans.
 func (l *layout) bare(column int) bool {
-	at := slices.Index(l.places, column)
-	return at >= 0 && l.added[at].Bare
+	return l.isBare[column]
 }
 
 // Create returns a writer to w for the rows of s. columns are all that its rows have.

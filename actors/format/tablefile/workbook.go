@@ -200,6 +200,15 @@ func (w *workbook) Close() error {
 	return err
 }
 
+// checkWorkbookOutput is the part of CheckOutput for XLSX.
+func checkWorkbookOutput(_ *Source, o Output, _ layout) error {
+	if o.Rows >= excelize.TotalRows {
+		return fault.New(fault.TooLarge, "sheet.write", o.Name, "a sheet has at most %d rows", excelize.TotalRows).
+			WithRemedy("write CSV or Parquet")
+	}
+	return nil
+}
+
 // editor adds columns to a workbook, of which everything else stays as it is.
 type editor struct {
 	w     io.Writer
