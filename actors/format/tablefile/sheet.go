@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/xlsx"
 	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -36,8 +37,11 @@ func Formats() []string { return []string{CSV, TSV, JSONL, XLSX, Parquet} }
 
 // FormatOf is the format that a file's name stands for; "" where it stands for none.
 func FormatOf(name string) string {
+	if xlsx.MediaType(name) != "" {
+		return XLSX
+	}
 	ext := strings.ToLower(strings.TrimPrefix(filepath.Ext(name), "."))
-	if format, ok := map[string]string{"txt": CSV, "tab": TSV, "ndjson": JSONL, "json": JSONL, "xlsm": XLSX, "pq": Parquet}[ext]; ok {
+	if format, ok := map[string]string{"txt": CSV, "tab": TSV, "ndjson": JSONL, "json": JSONL, "pq": Parquet}[ext]; ok {
 		return format
 	}
 	if slices.Contains(Formats(), ext) {
@@ -111,6 +115,7 @@ type Source struct {
 	Header    []string // the header row as written, if Columns come from one; see nameColumns
 	Notes     []string // for the user; reading and writing add to them; see Note
 	Hint      string   // the remedy if a column of Options.Wanted is missing, such as another sheet
+	longCell  longCell
 	noted     map[string][]string
 	file      File
 	dir       string
@@ -154,14 +159,14 @@ func open(f File, path string, o Options) (*Source, error) {
 	s := &Source{file: f, dir: o.Dir}
 	packed := textio.PackedAs(head[:n])
 	switch {
-	case strings.HasPrefix(packed.Name, "an Excel workbook"):
+	case strings.HasPrefix(packed.Name, "an Excel workbook"), packed.Name == "a zip archive" && isWorkbook(f):
 		s.Format = XLSX
 		err = s.readWorkbook(path, o)
 	case packed.Name == "a Parquet file":
 		s.Format = Parquet
 		s.Reader, err = readParquet(f)
 	case packed.Sheet:
-		err = fault.New(fault.Invalid, "sheet.open", path, "cannot be read, because it is %s", packed.Name).WithRemedy("save it as an Excel workbook (.xlsx) or as CSV")
+		err = refuseSpreadsheet(f, path, packed.Name)
 	case packed.Name != "":
 		err = fmt.Errorf("it is not a table, but %s", packed.Name)
 	default:
@@ -180,7 +185,9 @@ func open(f File, path string, o Options) (*Source, error) {
 // Next returns the next row; io.EOF ends them.
 func (s *Source) Next() (row Row, err error) {
 	err = whole(func() (err error) {
-		row, err = s.Reader.Next()
+		if row, err = s.Reader.Next(); err == nil {
+			s.longCell.examine(s.Reader, row)
+		}
 		return err
 	})
 	return row, err
@@ -272,9 +279,9 @@ func Create(w io.Writer, format string, s *Source, columns []string, added []Add
 	l := layoutOf(columns, added)
 	switch {
 	case format == XLSX && s.Format == XLSX:
-		return editWorkbook(w, s, l)
+		return editWorkbook(w, s, o.Name, l)
 	case format == XLSX:
-		return newWorkbook(w, s.dir, l)
+		return newWorkbook(w, s, o.Name, l)
 	case format == Parquet:
 		return newParquet(w, s, l)
 	case format == JSONL:

@@ -1,338 +1,188 @@
 package tablefile
 
 import (
-	"archive/zip"
 	"errors"
+	"fmt"
 	"io"
-	"strconv"
+	"slices"
 	"strings"
 
-	"github.com/xuri/excelize/v2"
-
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/xlsx"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// titlesMax is how many lines above a header are looked at.
-const titlesMax = 20
-
-// workbook reads a sheet.
+// workbook reads a sheet. The raw value of a Row is its number in the sheet.
 type workbook struct {
-	file   File
-	book   *excelize.File
-	rows   *excelize.Rows
-	names  []string
-	header int // its row, from 1
-	number int // of the newest row
+	file  File
+	book  *xlsx.Book
+	sheet *xlsx.Sheet
+	names []string
+}
+
+// isWorkbook reports whether a zip archive is a workbook, wherever in the archive its parts are.
+func isWorkbook(f File) bool {
+	size, err := f.Seek(0, io.SeekEnd)
+	_, rewindErr := f.Seek(0, io.SeekStart)
+	return err == nil && rewindErr == nil && xlsx.IsWorkbook(f, size)
+}
+
+// refuseSpreadsheet returns the error for a spreadsheet in a format that is not read.
+func refuseSpreadsheet(f File, name, format string) error {
+	if xlsx.IsEncrypted(f) {
+		return fault.New(fault.Invalid, "sheet.open", name, "cannot be read, because it is encrypted with a password").
+			WithRemedy("open it in a spreadsheet program, and save it as .xlsx without a password")
+	}
+	return fault.New(fault.Invalid, "sheet.open", name, "cannot be read, because it is %s", format).
+		WithRemedy("save it as an Excel workbook (.xlsx) or as CSV")
 }
 
 func (s *Source) readWorkbook(name string, o Options) error {
-	var err error
-	if s.Unpacked, err = o.fits(s.file, name); err != nil {
+	size, err := s.file.Seek(0, io.SeekEnd)
+	if err != nil {
 		return err
 	}
+	archive, err := xlsx.OpenArchive(s.file, size, name, xlsx.Limits{Packed: o.PackedMax, Unpacked: o.UnpackedMax, Row: RowBytesMax})
+	if err != nil {
+		return err
+	}
+	s.Unpacked = archive.Unpacked
 	if o.Load != nil {
 		if err := o.Load(); err != nil {
 			return err
 		}
 	}
-	book, err := excelize.OpenReader(s.file, excelize.Options{TmpDir: s.dir})
-	if err != nil {
+	w := &workbook{file: s.file}
+	if w.book, err = xlsx.Open(archive); err != nil {
 		return err
 	}
-	w := &workbook{file: s.file, book: book}
-	s.Reader, s.Sheet, s.Sheets = w, o.Sheet, book.GetSheetList()
-	if err := w.open(s, name, o); err != nil {
-		return errors.Join(err, book.Close())
+	for _, info := range w.book.Sheets {
+		s.Sheets = append(s.Sheets, info.Name)
 	}
+	if err := w.chooseSheet(s, name, o); err != nil {
+		return err
+	}
+	if o.HeaderRow == 0 && w.sheet.HeaderRow > w.sheet.FirstRow() {
+		s.Note("row %d is taken as the header, and the rows above it are not read as data: name another row with %s N",
+			w.sheet.HeaderRow, o.headerRowOption())
+	}
+	if w.names, err = s.nameColumns(w.sheet.Header, w.sheet.Width); err != nil {
+		return err
+	}
+	s.Reader, s.Hint = w, w.hint(s.Sheet, o)
 	return nil
 }
 
-// open finds the sheet and its header.
-func (w *workbook) open(s *Source, name string, o Options) (err error) {
-	if s.Sheet == "" && len(s.Sheets) > 0 {
-		s.Sheet = s.Sheets[0]
+func (o Options) headerRowOption() string {
+	if o.Flags {
+		return o.option("header-row")
 	}
-	at, err := w.book.GetSheetIndex(s.Sheet)
-	if err != nil || at < 0 {
-		return fault.New(fault.Invalid, "sheet.open", name, "has no sheet %q", s.Sheet).WithRemedy("use one of: %s", strings.Join(s.Sheets, ", "))
+	return o.option("header_row")
+}
+
+// chooseSheet opens the sheet that the options name, or else the first visible one with any text.
+func (w *workbook) chooseSheet(s *Source, name string, o Options) (err error) {
+	header := o.HeaderRow
+	if o.NoHeader {
+		header = xlsx.NoHeader
 	}
-	if w.header, err = headerOf(w.book, s.Sheet); err != nil {
+	refuse := func(format string, args ...any) error {
+		err := fault.New(fault.Invalid, "sheet.open", name, format, args...)
+		if others := w.otherSheets(s.Sheet); others != "" {
+			return err.WithRemedy("use %s with one of: %s", o.option("sheet"), others)
+		}
+		return err.WithRemedy("use a workbook with a table in it")
+	}
+	if o.Sheet != "" {
+		at := Find(s.Sheets, o.Sheet)
+		if at < 0 {
+			return refuse("has no sheet %.100q", o.Sheet)
+		}
+		if s.Sheet = s.Sheets[at]; !w.book.Sheets[at].Cells {
+			return refuse("the sheet %.100q is a chart, a dialog or a macro sheet, and has no table", s.Sheet)
+		}
+		if w.sheet, err = w.book.Sheet(at, header, s.Note); errors.Is(err, xlsx.ErrEmpty) {
+			return refuse("the sheet %.100q is empty", s.Sheet)
+		}
 		return err
 	}
-	if w.header == 0 {
-		return fault.New(fault.Invalid, "sheet.open", s.Sheet, "the sheet is empty").WithRemedy("name another sheet: %s NAME", o.option("sheet"))
-	}
-	if w.rows, err = w.book.Rows(s.Sheet); err != nil {
+	for at, info := range w.book.Sheets {
+		if info.Hidden || !info.Cells {
+			continue
+		}
+		if w.sheet, err = w.book.Sheet(at, header, s.Note); errors.Is(err, xlsx.ErrEmpty) {
+			continue
+		}
+		s.Sheet = info.Name
+		if others := w.otherSheets(s.Sheet); others != "" {
+			s.Note("the sheet %.100q is read; %s selects another one: %s", s.Sheet, o.option("sheet"), others)
+		}
 		return err
 	}
-	for w.number < w.header {
-		if w.names, err = w.next(); err != nil {
-			return errors.Join(err, w.rows.Close())
-		}
+	if slices.ContainsFunc(w.book.Sheets, func(info xlsx.SheetInfo) bool { return info.Hidden && info.Cells }) {
+		return refuse("all visible sheets of the workbook are empty")
 	}
-	return nil
+	return fault.New(fault.Invalid, "sheet.open", name, "all sheets of the workbook are empty").
+		WithRemedy("use a workbook with a table in it")
 }
 
-// directoryMax bounds the list of the files in a workbook, in bytes; an entry has 46 or more.
-const directoryMax = 1 << 20
+// sheetsListedMax bounds the sheets that a message lists, and that are searched for a column.
+const sheetsListedMax = 50
 
-// fits returns how large the files in a workbook are, and refuses one that needs too much memory. It reads only the list of the files in it. A file that is longer than the list says is refused as it is read.
-func (o Options) fits(f File, name string) (unpacked int64, err error) {
-	if o.PackedMax == 0 || o.UnpackedMax == 0 {
-		return 0, nil
-	}
-	tooLarge := func(format string, args ...any) (int64, error) {
-		return 0, fault.New(fault.TooLarge, "sheet.open", name, format, args...).WithRemedy("save the sheet as CSV or Parquet, which may have any size")
-	}
-	size, err := f.Seek(0, io.SeekEnd)
-	if err == nil {
-		_, err = f.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		return 0, err
-	}
-	if size > o.PackedMax {
-		return tooLarge("the workbook has %.1f MB; the limit for workbooks is %d MB", float64(size)/1e6, o.PackedMax/1e6)
-	}
-	files, err := zip.NewReader(&atMost{f, directoryMax}, size)
-	if errors.Is(err, errDirectory) {
-		return tooLarge("the workbook has too many files in it")
-	}
-	if err != nil {
-		return 0, err
-	}
-	for _, x := range files.File {
-		if x.UncompressedSize64 > uint64(o.UnpackedMax-unpacked) {
-			return tooLarge("the workbook has more than %d MB when it is unpacked, which is the limit for workbooks", o.UnpackedMax/1e6)
-		}
-		unpacked += int64(x.UncompressedSize64)
-	}
-	return unpacked, nil
-}
-
-var errDirectory = errors.New("the list of files is too long")
-
-// atMost reads so many bytes in all.
-type atMost struct {
-	io.ReaderAt
-	left int64
-}
-
-// ReadAt is io.ReaderAt's.
-func (a *atMost) ReadAt(b []byte, at int64) (int, error) {
-	if a.left -= int64(len(b)); a.left < 0 {
-		return 0, errDirectory
-	}
-	return a.ReaderAt.ReadAt(b, at)
-}
-
-// headerOf returns the row with the names of the columns: the first one that has at least half as many cells as the fullest of the first rows. 0: the sheet is empty.
-func headerOf(book *excelize.File, sheet string) (int, error) {
-	rows, err := book.Rows(sheet)
-	if err != nil {
-		return 0, err
-	}
-	defer rows.Close()
-	var filled []int
-	most := 0
-	for rows.Next() && len(filled) < titlesMax {
-		cells, err := rows.Columns()
-		if err != nil {
-			return 0, err
-		}
-		n := 0
-		for _, c := range cells {
-			if strings.TrimSpace(c) != "" {
-				n++
-			}
-		}
-		filled, most = append(filled, n), max(most, n)
-	}
-	for i, n := range filled {
-		if n > 0 && 2*n > most {
-			return i + 1, rows.Error()
+// otherSheets lists the sheets with cells, except one.
+func (w *workbook) otherSheets(except string) string {
+	var names []string
+	for _, info := range w.book.Sheets {
+		switch {
+		case info.Name == except || !info.Cells:
+		case len(names) == sheetsListedMax:
+			return strings.Join(names, ", ") + " and more"
+		case info.Hidden:
+			names = append(names, fmt.Sprintf("%.100s (hidden)", info.Name))
+		default:
+			names = append(names, fmt.Sprintf("%.100s", info.Name))
 		}
 	}
-	return 0, rows.Error()
+	return strings.Join(names, ", ")
 }
 
-func (w *workbook) next() ([]string, error) {
-	if !w.rows.Next() {
-		if err := w.rows.Error(); err != nil {
-			return nil, err
-		}
-		return nil, io.EOF
+// hint names another sheet that has all wanted columns, if the sheet that is read lacks one.
+func (w *workbook) hint(current string, o Options) string {
+	hasAll := func(columns []string) bool {
+		var index Index
+		index.Extend(columns)
+		return !slices.ContainsFunc(o.Wanted, func(name string) bool { return index.Find(name) < 0 })
 	}
-	w.number++
-	return w.rows.Columns()
+	if hasAll(w.names) {
+		return ""
+	}
+	for at, info := range w.book.Sheets[:min(len(w.book.Sheets), sheetsListedMax)] {
+		if info.Name != current && info.Cells && hasAll(w.book.GuessedHeader(at)) {
+			return fmt.Sprintf("the sheet %.100q has that column: use %s %.100q", info.Name, o.option("sheet"), info.Name)
+		}
+	}
+	return ""
 }
 
+// Columns implements Reader.
 func (w *workbook) Columns() []string { return w.names }
 
+// Next implements Reader.
 func (w *workbook) Next() (Row, error) {
-	for {
-		cells, err := w.next()
-		if err != nil {
-			return Row{}, err
-		}
-		if strings.Join(cells, "") == "" {
-			continue
-		}
-		for len(w.names) < len(cells) { // cells beside the table
-			name, err := excelize.ColumnNumberToName(len(w.names) + 1)
-			if err != nil {
-				return Row{}, err
-			}
-			w.names = append(w.names, name)
-		}
-		return Row{Cells: cells, raw: w.number}, nil
-	}
-}
-
-func (w *workbook) Close() error {
-	err := w.rows.Close()
-	if e := w.book.Close(); err == nil {
-		err = e
-	}
-	if e := w.file.Close(); err == nil {
-		err = e
-	}
-	return err
-}
-
-// checkWorkbookOutput is the part of CheckOutput for XLSX.
-func checkWorkbookOutput(_ *Source, o Output, _ layout) error {
-	if o.Rows >= excelize.TotalRows {
-		return fault.New(fault.TooLarge, "sheet.write", o.Name, "a sheet has at most %d rows", excelize.TotalRows).
-			WithRemedy("write CSV or Parquet")
-	}
-	return nil
-}
-
-// editor adds columns to a workbook, of which everything else stays as it is.
-type editor struct {
-	w     io.Writer
-	book  *excelize.File
-	sheet string
-	l     layout
-}
-
-func editWorkbook(w io.Writer, s *Source, l layout) (Writer, error) {
-	if _, err := s.file.Seek(0, io.SeekStart); err != nil {
-		return nil, err
-	}
-	book, err := excelize.OpenReader(s.file, excelize.Options{TmpDir: s.dir})
+	number, cells, err := w.sheet.Next()
 	if err != nil {
-		return nil, err
+		return Row{}, err
 	}
-	e := &editor{w: w, book: book, sheet: s.Sheet, l: l}
-	for i, at := range l.places {
-		if err := e.set(at, s.Reader.(*workbook).header, l.added[i].Name, false); err != nil {
-			return nil, err
-		}
-	}
-	return e, nil
+	return Row{Cells: cells, raw: number}, nil
 }
 
-func (e *editor) set(column, row int, text string, bare bool) error {
-	cell, err := excelize.CoordinatesToCellName(column+1, row)
-	if err != nil {
-		return err
-	}
-	return e.book.SetCellValue(e.sheet, cell, excelValue(text, bare))
-}
+// Close implements Reader.
+func (w *workbook) Close() error { return w.file.Close() }
 
-func (e *editor) Write(row Row, values []string) error {
-	for i, at := range e.l.places {
-		if at < len(row.Cells) && row.Cells[at] == values[i] { // it keeps its type and format
-			continue
-		}
-		if err := e.set(at, row.raw.(int), values[i], e.l.added[i].Bare); err != nil {
-			return err
-		}
+// Extension returns the extension, without a dot, that fits an output of s in a format. A workbook
+// with macros and a template keep their kind.
+func (s *Source) Extension(format string) string {
+	if w, ok := s.Reader.(*workbook); ok && format == XLSX {
+		return w.book.Extension()
 	}
-	return nil
-}
-
-func (e *editor) Close() error {
-	err := e.book.Write(e.w)
-	if e := e.book.Close(); err == nil {
-		err = e
-	}
-	return err
-}
-
-// newSheet writes a workbook row by row.
-type newSheet struct {
-	w    io.Writer
-	book *excelize.File
-	out  *excelize.StreamWriter
-	l    layout
-	row  int
-}
-
-func newWorkbook(w io.Writer, dir string, l layout) (Writer, error) {
-	s := &newSheet{w: w, book: excelize.NewFile(excelize.Options{TmpDir: dir}), l: l}
-	var err error
-	if s.out, err = s.book.NewStreamWriter(s.book.GetSheetName(0)); err != nil {
-		return nil, err
-	}
-	return s, s.write(l.names, func(string, int) any { return nil })
-}
-
-// write writes cells; value may return another value than the text.
-func (s *newSheet) write(cells []string, value func(text string, column int) any) error {
-	s.row++
-	if s.row > excelize.TotalRows {
-		return fault.New(fault.TooLarge, "sheet.write", "", "a sheet has at most %d rows", excelize.TotalRows).WithRemedy("write CSV or Parquet")
-	}
-	out := make([]any, len(cells))
-	for i, c := range cells {
-		if out[i] = value(c, i); out[i] == nil && c != "" {
-			out[i] = excelValue(c, false)
-		}
-	}
-	at, err := excelize.CoordinatesToCellName(1, s.row)
-	if err != nil {
-		return err
-	}
-	return s.out.SetRow(at, out)
-}
-
-func (s *newSheet) Write(row Row, values []string) error {
-	return s.write(s.l.cells(row, values), func(text string, column int) any {
-		n, err := strconv.ParseFloat(text, 64)
-		added := s.l.bare(column)
-		if err == nil && len(text) <= digitsMax && (added || strconv.FormatFloat(n, 'f', -1, 64) == text) {
-			return n
-		}
-		return nil
-	})
-}
-
-// digitsMax is how many digits of a number Excel keeps.
-const digitsMax = 15
-
-// excelValue is a value as a cell has it. A text stays a text, whatever it begins with. Excel has 32,767 characters in a cell: the rest is cut.
-func excelValue(text string, bare bool) any {
-	if bare {
-		if n, err := strconv.ParseFloat(text, 64); err == nil && len(text) <= digitsMax {
-			return n
-		}
-		if b, err := strconv.ParseBool(text); err == nil {
-			return b
-		}
-	}
-	return text
-}
-
-func (s *newSheet) Close() error {
-	err := s.out.Flush()
-	if err == nil {
-		err = s.book.Write(s.w)
-	}
-	if e := s.book.Close(); err == nil {
-		err = e
-	}
-	return err
+	return format
 }
