@@ -31,6 +31,9 @@ func (n *Node) openBulk() error {
 		Admit:   n.poster.Admit,
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
 		Tables: func(t *batch.Table) error {
+			if t.HeaderRow != 0 || t.NoHeader {
+				return member.VersionGate(n.svc.members(), member.LevelHeaders, "a table with header_row or no_header")
+			}
 			if !t.Empty() {
 				return member.VersionGate(n.svc.members(), member.LevelParams, "a table with parameters such as max_tokens")
 			}

@@ -29,6 +29,9 @@ func TestFeaturesWaitForAllNodes(t *testing.T) {
 	params := map[string]any{"steps": []any{map[string]any{"prompt": "p", "params": map[string]any{"top_k": 20}}}}
 	require.Contains(t, l.ask(l.root, "POST", "/v1/tasks", effort, 409)["detail"], "old (v0.9)")
 	require.Contains(t, l.ask(l.root, "POST", "/v1/tasks", params, 409)["detail"], "old (v0.9)")
+	old.Knows = member.LevelParams
+	table["table"].(map[string]any)["header_row"] = 2
+	require.Contains(t, l.ask(l.root, "POST", "/v1/batches", table, 409)["error"].(map[string]any)["message"], "header_row")
 	old.Knows = member.LevelCurrent
 	l.ask(l.root, "POST", "/v1/tasks", effort, 201)
 	l.ask(l.root, "POST", "/v1/tasks", params, 201)

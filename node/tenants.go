@@ -6,6 +6,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/file"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 
@@ -94,8 +95,8 @@ func (t tenantBatches) Used(ctx context.Context, id string) (string, error) {
 }
 
 // Preview reads the start of a table.
-func (t tenantBatches) Preview(ctx context.Context, file string, rows int, sheet, encoding string) (*batch.Preview, error) {
-	return t.all.Preview(ctx, tenant.Own(ctx, file), rows, sheet, encoding)
+func (t tenantBatches) Preview(ctx context.Context, file string, rows int, read tablefile.Options) (*batch.Preview, error) {
+	return t.all.Preview(ctx, tenant.Own(ctx, file), rows, read)
 }
 
 // Content opens what a batch gives.

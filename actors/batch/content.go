@@ -7,11 +7,11 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/task/result"
@@ -25,12 +25,21 @@ type Content struct {
 	Filename string
 	Format   string
 
-	write func(w io.Writer) error
-	close func() error
+	source *tablefile.Source // nil without a table
+	write  func(w io.Writer) error
+	close  func() error
 }
 
 // WriteAll writes all of it, as it goes; a workbook is in memory before.
 func (c *Content) WriteAll(w io.Writer) error { return c.write(w) }
+
+// Notes returns what the user should know about the table and its format, as far as it is written.
+func (c *Content) Notes() []string {
+	if c.source == nil {
+		return nil
+	}
+	return c.source.Notes
+}
 
 // Close ends it.
 func (c *Content) Close() error { return c.close() }
@@ -71,7 +80,7 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 			return nil, err
 		}
 	}
-	t, in, err := b.o.openTable(ctx, s.Header.Input(), s.Header.Table.Sheet, s.Header.Table.Encoding, 0, booksWait)
+	t, in, err := x.open()
 	if err != nil {
 		return nil, errors.Join(err, x.close())
 	}
@@ -82,8 +91,8 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 			WithRemedy("get the answers as CSV or Parquet: format=csv")
 		return nil, errors.Join(err, t.Close(), x.close())
 	}
-	name := strings.TrimSuffix(in.Filename, filepath.Ext(in.Filename)) + "." + format
-	return &Content{Filename: name, Format: format, close: func() error { return errors.Join(t.Close(), x.close()) },
+	x.name = tablefile.Stem(in.Filename) + "." + t.Extension(format)
+	return &Content{Filename: x.name, Format: format, source: t.Source, close: func() error { return errors.Join(t.Close(), x.close()) },
 		write: func(w io.Writer) error {
 			if t.books != nil {
 				return x.spool(w, format)
@@ -99,12 +108,57 @@ type answered struct {
 	s       *State
 	q       *columns.Questions
 	t       *openTable
+	name    string // of the content
 	head    cellsHead
 	batches []string      // this one, and those that it retries
 	reaches []uint64      // State.Reach of each of them
 	notes   columns.Notes // that the retried batches need
 	cells   *cellsReader  // nil: nothing is asked yet
 	kept    answers
+}
+
+// open opens the table, and makes sure that x.head has its columns.
+func (x *answered) open() (*openTable, file.Info, error) {
+	open := func() (*openTable, file.Info, error) {
+		return x.b.o.openTable(x.ctx, x.s.Header.Input(), x.s.Header.Table.options(x.q), booksWait)
+	}
+	t, in, err := open()
+	switch {
+	case err != nil:
+		return nil, in, err
+	case x.cells != nil:
+		if !adoptColumns(x.head.Columns, t.Source) {
+			return nil, in, errors.Join(errReadDifferently, t.Close())
+		}
+		return t, in, nil
+	case !t.IsJSON() && !x.s.Header.Table.NoHeader:
+		x.head.Columns = t.Columns()
+		return t, in, nil
+	}
+	// The table is not expanded yet, and any of its rows may add columns.
+	err = x.q.Walk(t.Source, x.s.Header.Table.Rows, func(tablefile.Row, []string) error { return context.Cause(x.ctx) })
+	x.head.Columns = t.Columns()
+	if err = errors.Join(t.cause(err), t.Close()); err != nil {
+		return nil, in, err
+	}
+	return open()
+}
+
+// errReadDifferently keeps answers from being written beside the wrong rows.
+var errReadDifferently = fault.New(fault.Conflict, "bulk.content", "",
+	"the batch was created by a version that read the table differently").
+	WithRemedy("create the batch again, or download its output file")
+
+// adoptColumns reports whether the columns that an expansion stored are those of the source. It
+// replaces the empty and duplicate names that earlier versions stored.
+func adoptColumns(stored []string, s *tablefile.Source) bool {
+	for i, name := range s.Columns()[:min(len(stored), len(s.Columns()))] {
+		if stored[i] != name && i < len(s.Header) && strings.TrimSpace(s.Header[i]) != strings.TrimSpace(stored[i]) {
+			return false
+		}
+		stored[i] = name
+	}
+	return true
 }
 
 // openCells opens the file that says which line answers which cell.
@@ -158,9 +212,6 @@ func (x *answered) spool(w io.Writer, format string) error {
 
 func (x *answered) write(w io.Writer, format string) error {
 	columns := x.head.Columns
-	if x.cells == nil {
-		columns = x.t.Columns()
-	}
 	mark := false
 	if format == tablefile.CSV {
 		var err error
@@ -172,13 +223,21 @@ func (x *answered) write(w io.Writer, format string) error {
 	if err != nil {
 		return err
 	}
-	out, err := x.q.NewWriter(w, format, x.t.Source, columns, notes, tablefile.WriterOptions{Mark: mark})
+	output := tablefile.Output{Name: x.name, Format: format, Columns: columns, Rows: int(x.head.Rows)}
+	if err := x.q.CheckOutput(x.t.Source, output, notes); err != nil {
+		return err
+	}
+	stop := &stoppable{w: w}
+	out, err := x.q.NewWriter(stop, format, x.t.Source, columns, notes, tablefile.WriterOptions{Name: x.name, Mark: mark})
 	if err != nil {
 		return err
 	}
 	var chunk []asked
-	size := 0
+	size, rows := 0, uint64(0)
 	err = x.q.Walk(x.t.Source, x.s.Header.Table.Rows, func(row tablefile.Row, questions []string) error {
+		if rows++; x.cells != nil && rows > x.head.Rows {
+			return errReadDifferently
+		}
 		a := asked{row: row, cells: make([]cell, len(questions)), reasons: make([]string, len(questions))}
 		for i, q := range questions {
 			if x.cells != nil {
@@ -188,12 +247,12 @@ func (x *answered) write(w io.Writer, format string) error {
 				}
 			}
 			if a.cells[i].refused {
-				a.reasons[i] = fault.Sentence(x.q.Spec(i, q).Validate())
+				a.reasons[i] = fault.Sentence(x.q.Validate(x.q.Spec(i, q)))
 			}
 		}
 		chunk = append(chunk, a)
 		for _, c := range row.Cells {
-			size += len(c)
+			size += 16 + len(c) // with the string header
 		}
 		if len(chunk) < contentRows && size < contentBytes {
 			return nil
@@ -202,10 +261,31 @@ func (x *answered) write(w io.Writer, format string) error {
 		chunk, size = chunk[:0], 0
 		return err
 	})
+	if err == nil && rows < x.head.Rows {
+		err = errReadDifferently
+	}
 	if err == nil {
 		err = x.flush(out, chunk)
 	}
+	if err != nil {
+		stop.stopped = true // Close releases what the writer holds, but must not complete the file.
+	}
 	return errors.Join(err, out.Close())
+}
+
+// stoppable drops what is written after a failure, so that a client gets the error if it has got
+// nothing yet.
+type stoppable struct {
+	w       io.Writer
+	stopped bool
+}
+
+// Write implements io.Writer.
+func (s *stoppable) Write(p []byte) (int, error) {
+	if s.stopped {
+		return len(p), nil
+	}
+	return s.w.Write(p)
 }
 
 // neededNotes returns the columns that the table needs for failures and warnings. For a table of an
@@ -396,8 +476,11 @@ func flatWriter(w io.Writer, format string) (put func(*result.Result) error, end
 	case tablefile.Parquet:
 		p := flat.NewParquet(w)
 		return func(r *result.Result) error { row := flat.Of(r); return p.Write(&row) }, p.Close, nil
-	case tablefile.CSV:
+	case tablefile.CSV, tablefile.TSV:
 		c := flat.NewCSV(w)
+		if format == tablefile.TSV {
+			c.UseTabs()
+		}
 		return func(r *result.Result) error { row := flat.Of(r); return c.Write(&row) }, c.Flush, c.Header()
 	}
 	out, err := tablefile.Create(w, format, &tablefile.Source{}, flat.Columns(), nil, tablefile.WriterOptions{})

@@ -50,7 +50,7 @@ func (d *worker) store(ctx context.Context, s State) (Fact, error) {
 	if err != nil {
 		return Fact{}, err
 	}
-	t, _, err := d.openTable(ctx, s.Header.InputFile, s.Header.Table.Sheet, s.Header.Table.Encoding, 0, 0)
+	t, _, err := d.openTable(ctx, s.Header.InputFile, s.Header.Table.options(q), 0)
 	if err != nil {
 		return Fact{}, err
 	}
@@ -95,6 +95,9 @@ func (d *worker) store(ctx context.Context, s State) (Fact, error) {
 	case err != nil:
 		return Fact{}, err
 	}
+	if err := q.CheckOutput(t.Source, tablefile.Output{Format: tablefile.CSV, Columns: t.Columns()}, columns.Notes{}); err != nil {
+		return Fact{}, err
+	}
 	head := cellsHead{Columns: t.Columns(), Wide: x.wide || slices.ContainsFunc(t.Columns(), columns.Wide),
 		Refused: x.refused, Rows: x.rows,
 		Counted: true}
@@ -108,6 +111,7 @@ func (d *worker) store(ctx context.Context, s State) (Fact, error) {
 	}
 	h := *s.Header
 	h.TableFile, h.InputFile, h.Cells = h.InputFile, lines.ID, stored.ID
+	h.TableNotes = t.Notes
 	return Fact{Event: Expanded, Header: &h}, nil
 }
 
@@ -137,7 +141,7 @@ func (x *expander) row(row tablefile.Row, questions []string) error {
 			continue
 		}
 		spec := x.q.Spec(i, q)
-		if err := spec.Validate(); err != nil { // one cell that is too long must not stop the others
+		if err := x.q.Validate(spec); err != nil { // one cell that is too long must not stop the others
 			x.refused++
 			x.cells.refused()
 			continue

@@ -28,6 +28,8 @@ type Header struct {
 	TableFile string `json:"table_file,omitempty"` // the table, once InputFile has its lines
 	Cells     string `json:"cells,omitempty"`      // the file that says which line answers which cell
 
+	TableNotes []string `json:"table_notes,omitempty"` // tablefile.Source.Notes, once the table is read
+
 	Trace      string `json:"trace,omitempty"`       // W3C traceparent of the request that created it, which its lines go on with
 	TraceState string `json:"trace_state,omitempty"` // W3C tracestate beside it
 	Baggage    string `json:"baggage,omitempty"`     // W3C baggage of that request

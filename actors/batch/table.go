@@ -24,6 +24,8 @@ type Table struct {
 	Rows      int        `json:"rows,omitempty" required:"false" minimum:"0" doc:"Ask only about the first rows that have a question, as a preview. 0: all."`
 	Sheet     string     `json:"sheet,omitempty" required:"false" doc:"Sheet of a workbook. Default: the first one."`
 	Encoding  string     `json:"encoding,omitempty" required:"false" doc:"Character set of a text file, like gb18030. Default: it is detected."`
+	HeaderRow int        `json:"header_row,omitempty" required:"false" minimum:"0" doc:"Row with the column names, from 1. Default: a guess."`
+	NoHeader  bool       `json:"no_header,omitempty" required:"false" doc:"The first row is data. The columns are column_1, column_2 and so on."`
 	columns.Parameters
 }
 
@@ -47,6 +49,12 @@ func (t *Table) text() string {
 	return string(b)
 }
 
+// options returns how the file is read.
+func (t *Table) options(q *columns.Questions) tablefile.Options {
+	wanted, _ := q.Names() // Table.questions has reported the error.
+	return tablefile.Options{Sheet: t.Sheet, Encoding: t.Encoding, HeaderRow: t.HeaderRow, NoHeader: t.NoHeader, Wanted: wanted}
+}
+
 // questions reads what is asked. Errors name the fields of the request.
 func (t *Table) questions() (*columns.Questions, error) {
 	bad := func(key, format string, args ...any) *fault.Error {
@@ -62,7 +70,7 @@ func (t *Table) questions() (*columns.Questions, error) {
 	}
 	at := func(ask int, field string) string { return fmt.Sprintf("table.questions[%d].%s", ask, field) }
 	q := &columns.Questions{Model: t.Model, System: t.System, Parameters: t.Parameters, Key: at}
-	var names []string
+	names := map[string]bool{}
 	for i, x := range t.Questions {
 		a := columns.Ask{Question: x.Question}
 		ways := 0
@@ -92,10 +100,10 @@ func (t *Table) questions() (*columns.Questions, error) {
 			if c.Name == "" || len(c.Name) > columnNameMax {
 				return nil, bad(at(i, "column"), "is %.40q: use a name with 1 to %d bytes", c.Name, columnNameMax)
 			}
-			if slices.Contains(names, c.Name) {
+			if names[c.Name] {
 				return nil, bad(at(i, "column"), "is %q, which another question fills, too", c.Name).WithRemedy("use another name")
 			}
-			names = append(names, c.Name)
+			names[c.Name] = true
 		}
 		q.Asks = append(q.Asks, a)
 		if err := q.Spec(i, "x").Validate(); err != nil {
@@ -123,7 +131,7 @@ type openTable struct {
 }
 
 // openTable opens a table. most bounds how long a workbook waits for the memory that others have; 0: as long as ctx.
-func (o *Options) openTable(ctx context.Context, id, sheetName, encoding string, detectMax int64, most time.Duration) (*openTable, file.Info, error) {
+func (o *Options) openTable(ctx context.Context, id string, read tablefile.Options, most time.Duration) (*openTable, file.Info, error) {
 	r, in, err := o.Files.OpenRandom(ctx, id)
 	if err != nil {
 		return nil, in, err
@@ -132,25 +140,26 @@ func (o *Options) openTable(ctx context.Context, id, sheetName, encoding string,
 	if in.Bytes == 0 {
 		return nil, in, fault.New(fault.Invalid, "bulk.table", in.Filename, "is empty").WithRemedy("upload a CSV, TSV, JSON Lines, XLSX or Parquet file")
 	}
-	t.Source, err = tablefile.OpenFile(r, in.Filename, tablefile.Options{Sheet: sheetName, Encoding: encoding, DetectMax: detectMax, Dir: o.Dir, PackedMax: bookPackedMax, UnpackedMax: bookUnpackedMax,
-		Load: func() error {
-			var late <-chan time.Time
-			if most > 0 {
-				timer := time.NewTimer(most)
-				defer timer.Stop()
-				late = timer.C
-			}
-			select {
-			case o.books <- struct{}{}:
-				t.books = o.books
-				return nil
-			case <-late:
-				return fault.New(fault.Overloaded, "bulk.table", "", "the node reads another workbook, and loads at most %d at once", booksMax).WithRemedy("try again later, or save the sheet as CSV or Parquet")
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-		}})
-	if err != nil {
+	read.Dir, read.PackedMax, read.UnpackedMax = o.Dir, bookPackedMax, bookUnpackedMax
+	read.Load = func() error {
+		var late <-chan time.Time
+		if most > 0 {
+			timer := time.NewTimer(most)
+			defer timer.Stop()
+			late = timer.C
+		}
+		select {
+		case o.books <- struct{}{}:
+			t.books = o.books
+			return nil
+		case <-late:
+			return fault.New(fault.Overloaded, "bulk.table", "", "the node reads another workbook, and loads at most %d at once", booksMax).
+				WithRemedy("try again later, or save the sheet as CSV or Parquet")
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	if t.Source, err = tablefile.OpenFile(r, in.Filename, read); err != nil {
 		err = t.cause(err)
 		t.leave()
 		return nil, in, err
@@ -179,30 +188,53 @@ func (t *openTable) Close() error {
 	return t.Source.Close()
 }
 
-// checkTable refuses a table that cannot be read, and questions about columns that it does not have. Of JSON Lines only later rows may tell.
+// The start of a table is checked before its batch is created, up to the first of these limits.
+const (
+	checkRows  = 1000
+	checkBytes = 4 << 20 // of cells and questions
+)
+
+var errChecked = errors.New("the start of the table is checked")
+
+// checkTable refuses a table whose first rows cannot be read, and questions about columns that it
+// does not have. The expansion finds what only later rows show, also before any question is asked.
 func (b *Batches) checkTable(ctx context.Context, h *Header) error {
 	q, err := h.Table.questions()
 	if err != nil {
 		return err
 	}
-	t, _, err := b.o.openTable(ctx, h.InputFile, h.Table.Sheet, h.Table.Encoding, previewDetect, booksWait)
+	read := h.Table.options(q)
+	read.DetectMax = previewDetect
+	t, _, err := b.o.openTable(ctx, h.InputFile, read, booksWait)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
-	if t.Format == tablefile.JSONL {
-		return nil
+	rows, size := 0, 0
+	err = q.Walk(t.Source, h.Table.Rows, func(row tablefile.Row, questions []string) error {
+		for _, text := range slices.Concat(row.Cells, questions) {
+			size += 1 + len(text)
+		}
+		if rows++; rows >= checkRows || size >= checkBytes {
+			return errChecked
+		}
+		return context.Cause(ctx)
+	})
+	if err != nil && !errors.Is(err, errChecked) {
+		return t.cause(err)
 	}
-	return q.Check(t.Columns())
+	// The format is chosen with each download. What CSV cannot hold fits into no format.
+	return q.CheckOutput(t.Source, tablefile.Output{Format: tablefile.CSV, Columns: t.Columns()}, columns.Notes{})
 }
 
 // Preview is the start of a table.
 type Preview struct {
-	Format  string     `json:"format" enum:"csv,tsv,jsonl,xlsx,parquet"`
+	Format  string     `json:"format" enum:"csv,tsv,jsonl,json,xlsx,parquet"`
 	Sheet   string     `json:"sheet,omitempty" required:"false" doc:"Of a workbook: the sheet with these rows."`
 	Sheets  []string   `json:"sheets,omitempty" required:"false" doc:"Names of all sheets of a workbook."`
 	Columns []string   `json:"columns"`
 	Rows    [][]string `json:"rows" doc:"Cells as texts, in the order of the columns. Long cells are cut."`
+	Notes   []string   `json:"notes,omitempty" required:"false" doc:"What was guessed about the file, and how to override it."`
 }
 
 // Limits of a Preview.
@@ -215,11 +247,12 @@ const (
 )
 
 // Preview reads the first rows of a table in a file.
-func (b *Batches) Preview(ctx context.Context, id string, rows int, sheetName, encoding string) (*Preview, error) {
+func (b *Batches) Preview(ctx context.Context, id string, rows int, read tablefile.Options) (*Preview, error) {
 	if rows < 0 || rows > PreviewMax {
 		return nil, fault.New(fault.Invalid, "bulk.preview", "rows", "is %d: use 0 to %d", rows, PreviewMax)
 	}
-	t, _, err := b.o.openTable(ctx, id, sheetName, encoding, previewDetect, booksWait)
+	read.DetectMax = previewDetect
+	t, _, err := b.o.openTable(ctx, id, read, booksWait)
 	if err != nil {
 		return nil, err
 	}
@@ -238,9 +271,10 @@ func (b *Batches) Preview(ctx context.Context, id string, rows int, sheetName, e
 			cells[i] = cut(c, previewCell)
 			size += len(cells[i])
 		}
+		size += len(t.Columns()) // Empty cells take memory, too.
 		p.Rows = append(p.Rows, cells)
 	}
-	p.Columns = slices.Clone(t.Columns())
+	p.Columns, p.Notes = append([]string{}, t.Columns()...), t.Notes
 	for i, cells := range p.Rows {
 		p.Rows[i] = append(cells, make([]string, max(0, len(p.Columns)-len(cells)))...)
 	}

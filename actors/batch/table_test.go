@@ -110,7 +110,14 @@ func TestTablesThatAreRefused(t *testing.T) {
 	})
 	refused("City\nRome\n", "leave it out", func(h *batch.Header) { ask("{City}")(h); h.Endpoint = "/v1/chat/completions" })
 
-	for in, why := range map[string]string{"City,n\nRome,1\nOslo,2,3\n": "ine 3 has 3 cells", `{"City":"Rome"}` + "\n" + `{"City":"Oslo"}`: `the column "Cty"`} {
+	refused("City,n\nRome,1\nOslo,2,3\n", "ine 3 has 3 cells", ask("{City}"))
+	refused(`{"City":"Rome"}`, `the column "Cty"`, ask("{Cty}"))
+
+	// Only the expansion reads beyond the first 1,000 rows.
+	for in, why := range map[string]string{
+		"City,n\n" + strings.Repeat("Rome,1\n", 1000) + "Oslo,2,3\n": "ine 1002 has 3 cells",
+		strings.Repeat(`{"City":"Rome"}`+"\n", 1001):                 `the column "Cty"`,
+	} {
 		question := "{City}"
 		if in[0] == '{' {
 			question = "{Cty}"
@@ -125,7 +132,7 @@ func TestTablesThatAreRefused(t *testing.T) {
 	require.Equal(t, "City,c0\n", p.content(id, ""))
 	id = p.create("City\nRome\n\nOslo\nParis\n", func(h *batch.Header) { ask("{City}")(h); h.Table.Rows = 2 })
 	require.EqualValues(t, 2, p.final(id).Total)
-	require.Equal(t, "City,c0\nRome,Rome\nOslo,Oslo\n", p.content(id, ""))
+	require.Equal(t, "City,c0\nRome,Rome\n\nOslo,Oslo\n", p.content(id, ""))
 }
 
 // TestAnyWriteOfATable lets each write fail in its turn, or be applied without an answer, or move all shards: the table is made lines again where that was

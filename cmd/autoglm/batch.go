@@ -337,13 +337,20 @@ func newBatchResults(app *cli.App) *cobra.Command {
 		Use: "results ID", Short: "Download the output of a batch", Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Writes the completed lines to --out (default: standard output), and with --errors the failed lines to another file. While the\n" +
 			"batch is running, you get the lines that have ended so far. With --out and -o json, the command prints the batch.\n\n" +
-			"With --format, you get a table: that of the batch with the answers as columns, or the results of another batch as rows.",
+			"With --format, or an --out such as answers.xlsx, you get a table:\n" +
+			"that of the batch with the answers as columns, or the results of another batch as rows.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if failed != "" && same(out, failed) {
 				return cli.Usage("--out and --errors name the same file: use two different files")
 			}
 			if format != "" && !slices.Contains(tablefile.Formats(), format) {
 				return cli.Usage("--format is %q: use %s", format, strings.Join(tablefile.Formats(), ", "))
+			}
+			if named := tablefile.FormatOf(out); format == "" && tablefile.CheckName(out, tablefile.JSONL) != nil {
+				format = named // The lines of the output file do not fit this extension.
+			}
+			if err := tablefile.CheckName(out, format); err != nil {
+				return err
 			}
 			if format != "" && failed != "" {
 				return cli.Usage("--errors does not work with --format: a table has failed lines, too")
@@ -357,7 +364,13 @@ func newBatchResults(app *cli.App) *cobra.Command {
 				return err
 			}
 			if format != "" {
-				write := func(w io.Writer) error { return c.BatchContent(cmd.Context(), b.ID, format, w) }
+				write := func(w io.Writer) error {
+					notes, err := c.BatchTable(cmd.Context(), b.ID, format, w)
+					for _, note := range notes {
+						printNote(app, note)
+					}
+					return err
+				}
 				if same(out, "-") {
 					return write(app.Out)
 				}

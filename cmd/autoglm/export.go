@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/task/result/flat"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
@@ -45,7 +46,7 @@ func newExport(app *cli.App) *cobra.Command {
 			if q.State != task.None && !q.State.Final() {
 				return cli.Usage("--state is %q: use completed, failed or cancelled", f.state)
 			}
-			if err := e.check(); err != nil {
+			if err := e.check(cmd.Flags().Changed("escape-formulas")); err != nil {
 				return err
 			}
 			c, err := app.Client()
@@ -66,15 +67,16 @@ func newExport(app *cli.App) *cobra.Command {
 	cmd.Flags().BoolVarP(&e.follow, "follow", "f", false, "continue with tasks that end later, until Ctrl-C")
 	cmd.Flags().StringVar(&e.cursor, "cursor", "", "start after this `cursor`, from GET /v1/results or an earlier export")
 	cmd.Flags().BoolVar(&prompt, "prompt", false, "include the prompts")
-	cmd.Flags().BoolVar(&e.escape, "escape-formulas", false, "in CSV, put an apostrophe before values that a spreadsheet would run as a formula (those that start with\n=, +, -, @, a tab or a carriage return). Use this if you do not trust the answers")
+	cmd.Flags().BoolVar(&e.escape, "escape-formulas", true, "in CSV, put an apostrophe before values that a spreadsheet would run as a\n"+
+		"formula. Use --escape-formulas=false for a file that only programs read")
 	cli.Complete(cmd, "format", formats...)
 	return cmd
 }
 
 var formats = []string{"jsonl", "csv", "parquet"}
 
-// check fills in the format.
-func (e *exportFlags) check() error {
+// check fills in the format. escapeSet reports whether the user has set --escape-formulas.
+func (e *exportFlags) check(escapeSet bool) error {
 	if e.out == "-" {
 		e.out = ""
 	}
@@ -90,12 +92,12 @@ func (e *exportFlags) check() error {
 	switch {
 	case e.format != "jsonl" && e.format != "csv" && e.format != "parquet":
 		return cli.Usage("--format is %q: use jsonl, csv or parquet", e.format)
-	case e.escape && e.format != "csv":
+	case escapeSet && e.escape && e.format != "csv":
 		return cli.Usage("--escape-formulas works only with --format csv")
 	case e.follow && e.format == "parquet":
 		return cli.Usage("--follow does not support Parquet: use --format jsonl or csv, or create a sink, which writes a series of files (autoglm sink create --help)")
 	}
-	return nil
+	return tablefile.CheckName(e.out, e.format)
 }
 
 // encoder writes results in a format.

@@ -61,7 +61,8 @@ func TestExport(t *testing.T) {
 	seen := map[string]bool{}
 	for _, f := range all[1:] { // in no certain order: they were submitted side by side
 		seen[f[0]] = true
-		require.Equal(t, []string{"completed", "fake", "", "=p" + f[0][1:], "stop", "3", "2"}, []string{f[3], f[4], f[5], f[6], f[7], f[8], f[9]})
+		require.Equal(t, []string{"completed", "fake", "", "'=p" + f[0][1:], "stop", "3", "2"},
+			[]string{f[3], f[4], f[5], f[6], f[7], f[8], f[9]})
 	}
 	require.Len(t, seen, 700)
 
@@ -85,9 +86,9 @@ func TestExport(t *testing.T) {
 	require.Equal(t, "=p"+r.ID[1:], r.Answer)
 	require.Equal(t, "1", r.Metadata["odd"])
 
-	must("--out", path("a.csv"), "--escape-formulas", "--state", "completed") // in place of the one before
+	must("--out", path("a.csv"), "--escape-formulas=false", "--state", "completed") // in place of the one before
 	last := readCSV(t, path("a.csv"))[700]
-	require.Equal(t, "'=p"+last[0][1:], last[6])
+	require.Equal(t, "=p"+last[0][1:], last[6])
 
 	_, told = must("--out", path("c.jsonl"))
 	cursor := told[strings.LastIndex(told, " ")+1:]

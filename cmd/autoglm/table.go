@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +36,8 @@ func newTable(app *cli.App) *cobra.Command {
 	var f tableFlags
 	cmd := &cobra.Command{
 		Use: "table FILE", Short: "Add columns to a table with answers of a model", Args: cobra.ExactArgs(1),
-		Long: "Asks a question about each row of a CSV, TSV, JSON Lines, XLSX or Parquet file (or -, standard input), and writes the table with the answers.\n" +
+		Long: "Asks a question about each row of a CSV, TSV, JSON, XLSX or Parquet file (or -, standard input),\n" +
+			"and writes the table with the answers.\n" +
 			"{Name} in a question stands for the cell in that column. Rows in which all these cells are empty are not asked about. All other columns stay as they are.\n" +
 			"If a column with the name of a new one exists, it is replaced; a cell whose question fails then keeps its value.\n\n" +
 			"The questions run as a batch in the cluster. If this command is interrupted, run it again: it continues. Answers are kept in a local file, so that\n" +
@@ -55,6 +57,8 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.BoolVar(&f.job.Fresh, "fresh", false, "ask every question again, also if an earlier run has its answer")
 	flags.StringVar(&f.job.Options.Sheet, "sheet", "", "`name` of the sheet in a workbook (default: the first one)")
 	flags.StringVar(&f.job.Options.Encoding, "encoding", "", "`character set` of a text file, like gb18030 (default: it is detected)")
+	flags.IntVar(&f.job.Options.HeaderRow, "header-row", 0, "the column names are in row `N`, counted from 1 (default: a guess)")
+	flags.BoolVar(&f.job.Options.NoHeader, "no-header", false, "the first row is data; the columns are column_1, column_2 and so on")
 	flags.StringVar(&f.answers, "answers", "", "`file` that keeps the answers (default: "+filepath.Join("autoglm", "answers.db")+" in the cache directory of the user)")
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
 	f.parameters.add(cmd)
@@ -83,6 +87,9 @@ func (f *tableFlags) questions() error {
 			a, err := parseAsk(text)
 			if err != nil {
 				return err
+			}
+			if slices.Contains(f.job.Added(), a.Columns[0]) {
+				return cli.Usage("--ask fills the column %q twice: use another name", a.Columns[0].Name)
 			}
 			f.job.Asks = append(f.job.Asks, a)
 		}
@@ -132,12 +139,24 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	if f.out == "-" {
 		f.out = ""
 	}
+	if err := cmp.Or(f.job.Options.Check(), tablefile.CheckName(f.out, f.format)); err != nil {
+		return err
+	}
 	if f.format == "" && f.out != "" {
 		if f.format = tablefile.FormatOf(f.out); f.format == "" {
 			return cli.Usage("--out %s: the format is unknown from the file name: use --format %s", f.out, strings.Join(tablefile.Formats(), "|"))
 		}
 	}
+	if f.out != "" && f.sample == 0 {
+		if err := checkWritable(f.out); err != nil {
+			return err
+		}
+	}
+	if f.sample == 0 {
+		f.job.Output = &tablefile.Output{Name: f.out, Format: f.format}
+	}
 	f.job.Path, f.job.Name = path, path
+	f.job.Note = func(note string) { printNote(app, note) }
 	if path == "-" { // it is read twice
 		spool, err := os.CreateTemp("", "autoglm-table-*")
 		if err != nil {
@@ -211,6 +230,21 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	return nil
 }
 
+// printNote shows a note of tablefile.Source.
+func printNote(app *cli.App, note string) { fmt.Fprintln(app.Err, "autoglm: note:", note) }
+
+// checkWritable refuses a name under which writeWhole could not create a file.
+func checkWritable(name string) error {
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		return cli.Usage("--out is %q, which is a folder: name a file", name)
+	}
+	created := errors.New("the file can be created")
+	if err := writeWhole(name, func(io.Writer) error { return created }); !errors.Is(err, created) {
+		return err
+	}
+	return nil
+}
+
 // labelOf is what stands beside the progress.
 func labelOf(n tablerun.Count) string {
 	s := "answered"
@@ -242,7 +276,7 @@ func (f *tableFlags) write(app *cli.App, names []string, n tablerun.Count) error
 	}
 	mark := f.format == tablefile.CSV && n.Wide // else Excel takes UTF-8 for another charset
 	return writeWhole(f.out, func(w io.Writer) error {
-		return f.job.Write(w, f.format, names, notes, tablefile.WriterOptions{Mark: mark})
+		return f.job.Write(w, f.format, names, notes, tablefile.WriterOptions{Name: f.out, Mark: mark})
 	})
 }
 

@@ -20,7 +20,8 @@ const (
 	LevelSettings     = 10 // settings that change at run time
 	LevelBrokers      = 11 // sources and sinks of message brokers
 	LevelParams       = 12 // reasoning_effort and params of tasks and steps
-	LevelCurrent      = LevelParams
+	LevelHeaders      = 13 // header_row and no_header of a table
+	LevelCurrent      = LevelHeaders
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

@@ -9,14 +9,19 @@ package columns
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/format/textio"
+	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -48,6 +53,9 @@ func ParseColumns(text string) ([]tablefile.Added, json.RawMessage, error) {
 		if name == "" {
 			return nil, nil, fault.New(fault.Invalid, "table.columns", fieldColumns, "has a column without a name: %.100q", item).WithRemedy("write it like 'category: billing|technical|other; urgency: 1-5'")
 		}
+		if len(all) == addedMax {
+			return nil, nil, tooManyColumns(fieldColumns)
+		}
 		all = append(all, property{name, schemaOf(values)})
 	}
 	if len(all) == 0 {
@@ -72,6 +80,14 @@ func ParseColumns(text string) ([]tablefile.Added, json.RawMessage, error) {
 	required, err := json.Marshal(names)
 	fmt.Fprintf(&b, `},"required":%s,"additionalProperties":false}`, required)
 	return added, b.Bytes(), err
+}
+
+// addedMax bounds the columns that one answer fills. The schema of a task has room for fewer.
+const addedMax = 4096
+
+func tooManyColumns(field string) error {
+	return fault.New(fault.Invalid, "table.columns", field, "names more than %d columns, which is the limit", addedMax).
+		WithRemedy("ask for fewer columns")
 }
 
 func schemaOf(values string) map[string]any {
@@ -105,26 +121,24 @@ func ReadSchema(schema []byte) ([]tablefile.Added, error) {
 	var s struct {
 		Properties json.RawMessage `json:"properties"`
 	}
-	if err := json.Unmarshal(schema, &s); err != nil || len(s.Properties) == 0 {
-		return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "is not a JSON schema of an object with properties").WithRemedy(`begin with {"type":"object","properties":{…}}`)
-	}
 	var added []tablefile.Added
-	d := json.NewDecoder(bytes.NewReader(s.Properties))
-	if _, err := d.Token(); err != nil {
-		return nil, err
-	}
-	for d.More() {
-		name, err := d.Token()
-		if err != nil {
-			return nil, err
-		}
+	err := json.Unmarshal(schema, &s)
+	for name, value := range textio.Members(s.Properties) {
 		var p struct {
 			Type any `json:"type"`
 		}
-		if err := d.Decode(&p); err != nil {
-			return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "property %v is not a JSON schema: %w", name, err)
+		if err := json.Unmarshal(value, &p); err != nil {
+			return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "property %.100s is not a JSON schema: %w", name, err)
 		}
-		added = append(added, tablefile.Added{Name: fmt.Sprint(name), Bare: p.Type != nil && p.Type != "string"})
+		if len(added) == addedMax {
+			return nil, tooManyColumns(fieldSchema)
+		}
+		types, _ := p.Type.([]any)
+		text := p.Type == nil || p.Type == "string" || slices.Contains(types, "string")
+		added = append(added, tablefile.Added{Name: name, Bare: !text})
+	}
+	if err != nil || len(added) == 0 {
+		return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "is not a JSON schema of an object with properties").WithRemedy(`begin with {"type":"object","properties":{…}}`)
 	}
 	return added, nil
 }
@@ -137,6 +151,10 @@ type template struct {
 
 // parseTemplate splits a question into texts and names.
 func parseTemplate(question string) (t template, err error) {
+	if len(question) > task.PromptMax {
+		return t, fault.New(fault.Invalid, "table.ask", fieldQuestion, "has %d bytes; the limit is %d", len(question), task.PromptMax).
+			WithRemedy("shorten the question")
+	}
 	t.Placeholders, err = parse.ReadPlaceholders(question, "table.ask", fieldQuestion)
 	for range t.Names {
 		t.places = append(t.places, -1)
@@ -145,35 +163,81 @@ func parseTemplate(question string) (t template, err error) {
 }
 
 // bind finds the columns. name is the first one that is missing.
-func (t *template) bind(columns []string) (name string, missing bool) {
+func (t *template) bind(columns *tablefile.Index) (name string, missing bool) {
 	for i, n := range t.Names {
 		if t.places[i] >= 0 {
 			continue
 		}
-		if t.places[i] = tablefile.Find(columns, n); t.places[i] < 0 && !missing {
+		if t.places[i] = columns.Find(n); t.places[i] < 0 && !missing {
 			name, missing = n, true
 		}
 	}
 	return name, missing
 }
 
-// unknown is the error of a name that no column has.
-func unknown(name string, columns []string) *fault.Error {
-	err := fault.New(fault.Invalid, "table.ask", fieldQuestion, "names the column %q, which the table does not have", name)
+// namesShown bounds the columns that an error lists.
+const namesShown = 50
+
+// unknown is the error of a name that no column has. hint is tablefile.Source.Hint.
+func unknown(name string, columns []string, hint string) *fault.Error {
+	err := fault.New(fault.Invalid, "table.ask", fieldQuestion, "names the column %.100q, which the table does not have", name)
 	if near := parse.Nearest(name, columns); near != "" {
-		return err.WithRemedy("did you mean {%s}?", near)
+		return err.WithRemedy("did you mean {%s}?", shownName(near))
 	}
-	return err.WithRemedy("use one of: %s", strings.Join(columns, ", "))
+	var names, remedies []string
+	for _, c := range columns[:min(len(columns), namesShown)] {
+		names = append(names, shownName(c))
+	}
+	if len(columns) > namesShown {
+		names = append(names, fmt.Sprintf("and %d more", len(columns)-namesShown))
+	}
+	if len(names) > 0 {
+		remedies = append(remedies, "use one of: "+strings.Join(names, ", "))
+	}
+	if hint != "" {
+		remedies = append(remedies, hint)
+	}
+	return err.WithRemedy("%s", cmp.Or(strings.Join(remedies, "; "), "use a table that has columns"))
 }
 
-// fill returns the question for a row; "" where there is nothing to ask about, as all cells that it names are empty.
-func (t *template) fill(cells []string) string {
-	return t.Fill(func(i int) string {
+// shownName returns the name of a column on one line, and without control characters.
+func shownName(name string) string {
+	words := strings.FieldsFunc(fmt.Sprintf("%.150s", name), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) })
+	return strings.Join(words, " ")
+}
+
+// rowQuestionsMax bounds all questions about one row together, in bytes.
+const rowQuestionsMax = 16 << 20
+
+// Walk passes these in place of a question that is too long to be built. Questions.Validate refuses
+// them. They are not valid UTF-8, so no real question equals them.
+const (
+	questionTooLong = "\xffquestion"
+	rowTooLong      = "\xffrow"
+)
+
+// fill returns the question for a row, or "" if all cells that it names are empty. left is the
+// number of bytes that the questions about the row may still have.
+func (t *template) fill(cells []string, left int) string {
+	cell := func(i int) string {
 		if at := t.places[i]; at >= 0 && at < len(cells) {
 			return cells[at]
 		}
 		return ""
-	})
+	}
+	size := 0
+	for i, text := range t.Texts {
+		if size += len(text); i < len(t.Names) {
+			size += len(cell(i))
+		}
+	}
+	switch {
+	case size > task.PromptMax:
+		return questionTooLong
+	case size > left:
+		return rowTooLong
+	}
+	return t.Fill(cell)
 }
 
 // values splits an answer into the values of the columns.

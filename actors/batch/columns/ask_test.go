@@ -1,6 +1,8 @@
 package columns
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +13,8 @@ import (
 
 func TestQuestions(t *testing.T) {
 	columns := []string{"Name", "First name", "城市", " Phone "}
+	var index tablefile.Index
+	index.Extend(columns)
 	cells := []string{"Lee", "", "北京"}
 	for question, want := range map[string]string{
 		"Hello {Name}":            "Hello Lee",
@@ -22,9 +26,9 @@ func TestQuestions(t *testing.T) {
 	} {
 		q, err := parseTemplate(question)
 		require.NoError(t, err, question)
-		_, missing := q.bind(columns)
+		_, missing := q.bind(&index)
 		require.False(t, missing, question)
-		require.Equal(t, want, q.fill(cells), question)
+		require.Equal(t, want, q.fill(cells, rowQuestionsMax), question)
 	}
 	for _, question := range []string{"{Name", "Name}", "a {"} {
 		_, err := parseTemplate(question)
@@ -33,10 +37,10 @@ func TestQuestions(t *testing.T) {
 	}
 	q, err := parseTemplate("{Nme}")
 	require.NoError(t, err)
-	name, missing := q.bind(columns)
+	name, missing := q.bind(&index)
 	require.True(t, missing)
 	require.Equal(t, "Nme", name)
-	require.Equal(t, "did you mean {Name}?", fault.RemedyOf(unknown("Nme", columns)))
+	require.Equal(t, "did you mean {Name}?", fault.RemedyOf(unknown("Nme", columns, "")))
 }
 
 func TestColumns(t *testing.T) {
@@ -65,4 +69,26 @@ func TestColumns(t *testing.T) {
 		_, err := ReadSchema([]byte(text))
 		require.Equal(t, fault.Invalid, fault.KindOf(err), text)
 	}
+}
+
+func TestLimitsOfQuestions(t *testing.T) {
+	var index tablefile.Index
+	index.Extend([]string{"a"})
+	long, err := parseTemplate(strings.Repeat("{a}", 5000))
+	require.NoError(t, err)
+	long.bind(&index)
+	q := &Questions{Asks: []Ask{{}}}
+	require.NoError(t, q.Validate(q.Spec(0, long.fill([]string{"x"}, rowQuestionsMax))))
+	require.ErrorContains(t, q.Validate(q.Spec(0, long.fill([]string{strings.Repeat("x", 1e6)}, rowQuestionsMax))), "question is too long")
+	require.ErrorContains(t, q.Validate(q.Spec(0, long.fill([]string{"x"}, 4999))), "too long together")
+
+	_, _, err = ParseColumns(strings.Repeat("c;", addedMax+1))
+	require.ErrorContains(t, err, "more than 4096 columns")
+	_, err = ReadSchema([]byte(`{"properties":{}}`))
+	require.Equal(t, fault.Invalid, fault.KindOf(err))
+
+	name := strings.Repeat("x", 500_000)
+	refusal := unknown(name, slices.Repeat([]string{name + "y"}, 1000), "a hint")
+	require.Less(t, len(fault.Sentence(refusal)), 10_000)
+	require.Contains(t, fault.RemedyOf(refusal), "and 950 more; a hint")
 }

@@ -22,6 +22,9 @@ type Questions struct {
 	Parameters
 
 	Key func(ask int, field string) string `json:"-"` // names the question, columns or schema of an Ask in errors; nil: as it is
+
+	places map[string]int // of the columns that Values has seen; all its calls are for one table
+	placed int            // number of these columns
 }
 
 // Named gives the error of an Ask's field the name that a person knows the field by.
@@ -44,10 +47,11 @@ const (
 // Names returns the columns that the questions name, or why one cannot be read.
 func (q *Questions) Names() (names []string, err error) {
 	all, err := q.templates()
+	seen := map[string]bool{}
 	for _, t := range all {
 		for _, name := range t.Names {
-			if !slices.Contains(names, name) {
-				names = append(names, name)
+			if !seen[name] {
+				names, seen[name] = append(names, name), true
 			}
 		}
 	}
@@ -93,18 +97,39 @@ func (q *Questions) templates() (all []template, err error) {
 	return all, nil
 }
 
-// Check refuses questions about columns that are not there.
-func (q *Questions) Check(columns []string) error {
-	all, err := q.templates()
-	if err != nil {
-		return err
+// Validate checks the task of a question that Walk has passed.
+func (q *Questions) Validate(spec *task.Spec) error {
+	switch spec.Prompt {
+	case questionTooLong:
+		return fault.New(fault.TooLarge, "table.ask", "", "the question is too long with the cells of this row; the limit is %d bytes",
+			task.PromptMax).WithRemedy("shorten the cells, or name fewer of them")
+	case rowTooLong:
+		return fault.New(fault.TooLarge, "table.ask", "", "the questions about this row are too long together; the limit is %d bytes",
+			rowQuestionsMax).WithRemedy("shorten the cells, or ask fewer questions")
 	}
-	for i := range all {
-		if name, missing := all[i].bind(columns); missing {
-			return q.Named(i, unknown(name, columns))
+	return spec.Validate()
+}
+
+// binder finds the columns of all questions in a table whose rows may add columns.
+type binder struct {
+	templates []template
+	index     tablefile.Index
+	columns   int    // at the last call of bind; -1 before the first
+	ask       int    // the first question that names a missing column; -1: none
+	name      string // of that column
+}
+
+func (b *binder) bind(columns []string) {
+	if len(columns) == b.columns || b.columns >= 0 && b.ask < 0 {
+		return
+	}
+	b.index.Extend(columns)
+	b.columns, b.ask = len(columns), -1
+	for i := range b.templates {
+		if name, missing := b.templates[i].bind(&b.index); missing && b.ask < 0 {
+			b.ask, b.name = i, name
 		}
 	}
-	return nil
 }
 
 // Walk calls f with each row and a question for each Ask, "" where nothing is asked. It ends after the first rows rows that have a question; 0: after all.
@@ -113,7 +138,7 @@ func (q *Questions) Walk(source *tablefile.Source, rows int, f func(row tablefil
 	if err != nil {
 		return err
 	}
-	var missing error
+	b, empty := binder{templates: templates, columns: -1}, true
 	for with := 0; rows == 0 || with < rows; {
 		row, err := source.Next()
 		if errors.Is(err, io.EOF) {
@@ -122,26 +147,26 @@ func (q *Questions) Walk(source *tablefile.Source, rows int, f func(row tablefil
 		if err != nil {
 			return err
 		}
-		missing = nil
-		questions, asked := make([]string, len(templates)), false
+		empty = false
+		if b.bind(source.Columns()); b.ask >= 0 && !source.IsJSON() { // In JSON a later row may have the column.
+			break
+		}
+		questions, left := make([]string, len(templates)), rowQuestionsMax
 		for i := range templates {
-			if name, no := templates[i].bind(source.Columns()); no {
-				missing = q.Named(i, unknown(name, source.Columns()))
-				if source.Format != tablefile.JSONL { // there, a later row may have it
-					return missing
-				}
-			}
-			questions[i] = templates[i].fill(row.Cells)
-			asked = asked || questions[i] != ""
+			questions[i] = templates[i].fill(row.Cells, left)
+			left -= len(questions[i])
 		}
 		if err := f(row, questions); err != nil {
 			return err
 		}
-		if asked {
+		if left < rowQuestionsMax {
 			with++
 		}
 	}
-	return missing
+	if b.bind(source.Columns()); b.ask < 0 || empty && source.IsJSON() {
+		return nil
+	}
+	return q.Named(b.ask, unknown(b.name, source.Columns(), source.Hint))
 }
 
 // Answer is what came of a question. The zero value is that of one that was not asked, or has no answer yet.
@@ -175,6 +200,14 @@ type Failure struct {
 
 // Values returns the values of the added columns of a row, with an Answer for each Ask. A column that is replaced keeps what it has where there is no answer.
 func (q *Questions) Values(columns []string, row tablefile.Row, answers []Answer) (values []string, failures []Failure) {
+	if q.places == nil {
+		q.places = make(map[string]int, len(columns))
+	}
+	for ; q.placed < len(columns); q.placed++ {
+		if _, ok := q.places[columns[q.placed]]; !ok {
+			q.places[columns[q.placed]] = q.placed
+		}
+	}
 	for i, a := range q.Asks {
 		answer := answers[i]
 		var all []string
@@ -188,7 +221,7 @@ func (q *Questions) Values(columns []string, row tablefile.Row, answers []Answer
 			v := ""
 			if all != nil {
 				v = all[n]
-			} else if at := slices.Index(columns, c.Name); at >= 0 && at < len(row.Cells) {
+			} else if at, ok := q.places[c.Name]; ok && at < len(row.Cells) {
 				v = row.Cells[at]
 			}
 			values = append(values, v)
@@ -221,6 +254,18 @@ type Writer struct {
 func (q *Questions) NewWriter(
 	w io.Writer, format string, source *tablefile.Source, columns []string, notes Notes, o tablefile.WriterOptions,
 ) (*Writer, error) {
+	out, err := tablefile.Create(w, format, source, columns, q.addedWith(columns, notes), o)
+	return &Writer{q, source, out, notes}, err
+}
+
+// CheckOutput refuses an output that could not be written with these notes. It fills in o.Added.
+func (q *Questions) CheckOutput(source *tablefile.Source, o tablefile.Output, notes Notes) error {
+	o.Added = q.addedWith(o.Columns, notes)
+	return source.CheckOutput(o)
+}
+
+// addedWith returns the columns of the answers and of the notes.
+func (q *Questions) addedWith(columns []string, notes Notes) []tablefile.Added {
 	added := q.Added()
 	add := func(base string) {
 		name := base
@@ -235,8 +280,7 @@ func (q *Questions) NewWriter(
 	if notes.Warnings {
 		add(WarningsColumn)
 	}
-	out, err := tablefile.Create(w, format, source, columns, added, o)
-	return &Writer{q, source, out, notes}, err
+	return added
 }
 
 // Write writes a row with an Answer for each Ask.

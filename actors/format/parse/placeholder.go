@@ -14,17 +14,18 @@ type Placeholders struct {
 
 // ReadPlaceholders splits a text at its names. An error has the op and the field.
 func ReadPlaceholders(text, op, field string) (p Placeholders, err error) {
-	before := ""
+	var before strings.Builder
 	for rest := text; ; {
 		at := strings.IndexAny(rest, "{}")
 		if at < 0 {
-			p.Texts = append(p.Texts, before+rest)
+			p.Texts = append(p.Texts, before.String()+rest)
 			return p, nil
 		}
-		before += rest[:at]
+		before.WriteString(rest[:at])
 		switch brace := rest[at]; {
 		case at+1 < len(rest) && rest[at+1] == brace:
-			before, rest = before+string(brace), rest[at+2:]
+			before.WriteByte(brace)
+			rest = rest[at+2:]
 			continue
 		case brace == '}':
 			return p, fault.New(fault.Invalid, op, field, "has a } without a {: %.100q", text).WithRemedy("write }} for a brace")
@@ -33,8 +34,9 @@ func ReadPlaceholders(text, op, field string) (p Placeholders, err error) {
 		if !ok {
 			return p, fault.New(fault.Invalid, op, field, "has a { without a }: %.100q", text).WithRemedy("put a name in braces, or write {{ for a brace")
 		}
-		p.Texts, p.Names = append(p.Texts, before), append(p.Names, name)
-		before, rest = "", after
+		p.Texts, p.Names = append(p.Texts, before.String()), append(p.Names, name)
+		before.Reset()
+		rest = after
 	}
 }
 

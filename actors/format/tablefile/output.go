@@ -20,9 +20,13 @@ var outputChecks = map[string]func(s *Source, o Output, l layout) error{
 // CheckOutput refuses an output that Create or its Writer would refuse. Callers use it before they
 // ask any question.
 func (s *Source) CheckOutput(o Output) error {
+	if err := CheckName(o.Name, o.Format); err != nil {
+		return err
+	}
 	l := layoutOf(o.Columns, o.Added)
 	if len(l.names) > ColumnsMax {
-		return fault.New(fault.TooLarge, "sheet.write", o.Name, "the output would have %d columns; the limit is %d", len(l.names), ColumnsMax).
+		return fault.New(fault.TooLarge, "sheet.write", o.Name, "the output would have %d columns; the limit is %d",
+			len(l.names), ColumnsMax).
 			WithRemedy("remove the columns that the questions do not need")
 	}
 	if check := outputChecks[o.Format]; check != nil {

@@ -9,16 +9,14 @@
 package tablefile
 
 import (
-	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/format/tablefile/xlsx"
 	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -28,27 +26,13 @@ const (
 	CSV     = "csv"
 	TSV     = "tsv"
 	JSONL   = "jsonl"
+	JSON    = "json" // a list of objects
 	XLSX    = "xlsx"
 	Parquet = "parquet"
 )
 
 // Formats returns all formats.
-func Formats() []string { return []string{CSV, TSV, JSONL, XLSX, Parquet} }
-
-// FormatOf is the format that a file's name stands for; "" where it stands for none.
-func FormatOf(name string) string {
-	if xlsx.MediaType(name) != "" {
-		return XLSX
-	}
-	ext := strings.ToLower(strings.TrimPrefix(filepath.Ext(name), "."))
-	if format, ok := map[string]string{"txt": CSV, "tab": TSV, "ndjson": JSONL, "json": JSONL, "pq": Parquet}[ext]; ok {
-		return format
-	}
-	if slices.Contains(Formats(), ext) {
-		return ext
-	}
-	return ""
-}
+func Formats() []string { return []string{CSV, TSV, JSONL, JSON, XLSX, Parquet} }
 
 // Row is one row. Its cells are texts, in the order of the columns; an empty one is "".
 type Row struct {
@@ -80,7 +64,7 @@ type Options struct {
 	HeaderRow int  // the row with the names, from 1, as a spreadsheet program counts; 0: it is guessed
 	NoHeader  bool // the first row is data, and the columns are column_1, column_2 and so on
 
-	Wanted []string // the columns that the questions name; used only for Source.Hint
+	Wanted []string // the columns that the questions name; for Source.Hint, and to tell a header from a title
 
 	Flags       bool  // errors name Encoding and Sheet as flags of a command, else as fields of a request
 	DetectMax   int64 // bytes of a text that are searched for characters beyond ASCII, which tell its charset; 0: all
@@ -96,7 +80,36 @@ func (o Options) option(name string) string {
 	if o.Flags {
 		return "--" + name
 	}
-	return name + ":"
+	return strings.ReplaceAll(name, "-", "_") + ":"
+}
+
+// headerOptions names the options that override the guess of the header.
+func (o Options) headerOptions() string {
+	if o.Flags {
+		return "--header-row N or --no-header"
+	}
+	return "header_row: N or no_header: true"
+}
+
+// Check refuses options that contradict each other.
+func (o Options) Check() error {
+	key := strings.TrimSuffix(o.option("header-row"), ":")
+	switch {
+	case o.HeaderRow < 0:
+		return fault.New(fault.Invalid, "sheet.open", key, "is %d", o.HeaderRow).WithRemedy("count rows from 1")
+	case o.HeaderRow > 0 && o.NoHeader:
+		return fault.New(fault.Invalid, "sheet.open", key, "is set for a table without a header").
+			WithRemedy("use either %s", o.headerOptions())
+	}
+	return nil
+}
+
+// checkNoHeaderOptions refuses the options for the header in a format that has no header row.
+func (o Options) checkNoHeaderOptions(format string) error {
+	if o.HeaderRow == 0 && !o.NoHeader {
+		return nil
+	}
+	return fault.New(fault.Invalid, "sheet.open", "", "%s has no header row", format).WithRemedy("leave out %s", o.headerOptions())
 }
 
 // File is what a table is read from; *os.File is one.
@@ -108,18 +121,20 @@ type File interface {
 // Source is a table in a file.
 type Source struct {
 	Reader
-	Format    string
-	Sheet     string   // of a workbook: the one that is read
-	Sheets    []string // of a workbook
-	Unpacked  int64    // bytes of the files in a workbook, where it has limits
-	Header    []string // the header row as written, if Columns come from one; see nameColumns
-	Notes     []string // for the user; reading and writing add to them; see Note
-	Hint      string   // the remedy if a column of Options.Wanted is missing, such as another sheet
-	longCell  longCell
-	noted     map[string][]string
-	file      File
-	dir       string
-	separator byte
+	Format      string
+	Sheet       string   // of a workbook: the one that is read
+	Sheets      []string // of a workbook
+	Unpacked    int64    // bytes of the files in a workbook, where it has limits
+	Header      []string // the header row as written, if Columns come from one; see nameColumns
+	Notes       []string // for the user; reading and writing add to them; see Note
+	Hint        string   // the remedy if a column of Options.Wanted is missing, such as another sheet
+	longCell    longCell
+	noted       map[string][]string
+	file        File
+	dir         string
+	separator   byte
+	compression *compression // of a text; nil: none
+	rows        int          // that Next has returned
 }
 
 const headMax = 64 << 10 // bytes that tell a file's format
@@ -148,6 +163,9 @@ func OpenFile(f File, name string, o Options) (*Source, error) {
 }
 
 func open(f File, path string, o Options) (*Source, error) {
+	if err := o.Check(); err != nil {
+		return nil, err
+	}
 	head := make([]byte, headMax)
 	n, err := io.ReadFull(f, head)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -156,9 +174,13 @@ func open(f File, path string, o Options) (*Source, error) {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return nil, unread(path, "cannot be read twice", err)
 	}
-	s := &Source{file: f, dir: o.Dir}
+	s := &Source{file: f, dir: o.Dir, compression: compressionOf(head[:n])}
 	packed := textio.PackedAs(head[:n])
 	switch {
+	case s.compression != nil:
+		err = s.readText(o)
+	case packed.Name == "a Parquet file" && (o.HeaderRow > 0 || o.NoHeader):
+		err = o.checkNoHeaderOptions("Parquet")
 	case strings.HasPrefix(packed.Name, "an Excel workbook"), packed.Name == "a zip archive" && isWorkbook(f):
 		s.Format = XLSX
 		err = s.readWorkbook(path, o)
@@ -167,10 +189,13 @@ func open(f File, path string, o Options) (*Source, error) {
 		s.Reader, err = readParquet(f)
 	case packed.Sheet:
 		err = refuseSpreadsheet(f, path, packed.Name)
+	case packed.Unpack != "":
+		err = fault.New(fault.Invalid, "sheet.open", path, "cannot be read, because it is %s", packed.Name).
+			WithRemedy("unpack it first: %s FILE > table.csv", packed.Unpack)
 	case packed.Name != "":
 		err = fmt.Errorf("it is not a table, but %s", packed.Name)
 	default:
-		err = s.readText(f, o)
+		err = s.readText(o)
 	}
 	if err != nil {
 		if _, ok := errors.AsType[*fault.Error](err); !ok {
@@ -190,7 +215,19 @@ func (s *Source) Next() (row Row, err error) {
 		}
 		return err
 	})
-	return row, err
+	if _, named := errors.AsType[*fault.Error](err); named || errors.Is(err, io.EOF) {
+		return row, err
+	}
+	if err != nil {
+		return row, fault.New(fault.Invalid, "sheet.read", "", "row %d cannot be read: %w", s.rows+1, err).
+			WithRemedy("save or export the file again")
+	}
+	s.rows++
+	var size int64
+	for _, cell := range row.Cells {
+		size += int64(len(cell))
+	}
+	return row, cmp.Or(checkColumns(len(row.Cells)), checkRowBytes(s.rows, size))
 }
 
 // whole runs f. Libraries for packed formats may panic where a file is damaged.
@@ -284,15 +321,11 @@ func Create(w io.Writer, format string, s *Source, columns []string, added []Add
 		return newWorkbook(w, s, o.Name, l)
 	case format == Parquet:
 		return newParquet(w, s, l)
-	case format == JSONL:
-		return &jsonWriter{w: bufio.NewWriter(w), l: l}, nil
+	case format == JSONL || format == JSON:
+		return newJSON(w, l, format == JSON), nil
 	}
-	separator := byte(',')
-	switch {
-	case format == TSV:
-		separator = '\t'
-	case s.Format == CSV && s.separator != 0:
-		separator = s.separator
-	}
-	return newText(w, separator, l, o)
+	return newText(w, format, s, l, o)
 }
+
+// IsJSON reports whether the rows are JSON objects, of which each may add columns.
+func (s *Source) IsJSON() bool { return s.Format == JSONL || s.Format == JSON }

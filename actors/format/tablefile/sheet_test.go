@@ -20,6 +20,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -105,7 +106,7 @@ func TestCellsStay(t *testing.T) {
 	book := excelize.NewFile()
 	require.NoError(t, book.SetSheetRow("Sheet1", "A1", &[]any{"People of 2026"}))
 	require.NoError(t, book.SetSheetRow("Sheet1", "A3", &[]any{"Name", "City", "Born"}))
-	require.NoError(t, book.SetSheetRow("Sheet1", "A4", &[]any{"josé", "=not a formula", 1980}))
+	require.NoError(t, book.SetSheetRow("Sheet1", "A4", &[]any{"josé", "@not a formula", 1980}))
 	require.NoError(t, book.SetSheetRow("Sheet1", "A5", &[]any{"007", "", 1981.5}))
 	var xlsx, pq bytes.Buffer
 	require.NoError(t, book.Write(&xlsx))
@@ -189,7 +190,7 @@ func TestAColumnIsReplaced(t *testing.T) {
 
 func TestSpreadsheetsRunNoAnswer(t *testing.T) {
 	for in, want := range map[string]string{"": "", "x": "x", "=1+1": "'=1+1", "@x": "'@x", "+49 (30) 123-4": "+49 (30) 123-4", "-5.5": "-5.5", "-x": "'-x", "+1+cmd": "'+1+cmd"} {
-		require.Equal(t, want, unformula(in))
+		require.Equal(t, want, textio.EscapeFormula(in))
 	}
 	path := rewrite(t, write(t, "a.csv", []byte("name\n=1+1\n")), XLSX, Added{Name: "more"}, WriterOptions{})
 	book, err := excelize.OpenFile(path)

@@ -1,269 +1,225 @@
 package tablefile
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
-
-	"github.com/wlynxg/chardet"
 
 	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// sampleMax is how much of a text in an unknown charset is looked at, from its first byte that is not ASCII, in bytes.
-const sampleMax = 256 << 10
-
-func (s *Source) readText(f File, o Options) error {
-	encoding := o.Encoding
-	if encoding == "" {
-		var err error
-		if encoding, err = detect(f, o.DetectMax); err != nil {
-			return err
-		}
-	}
-	t, err := textio.NewReader(textio.Text(f, encoding))
-	if err != nil {
-		return o.charsetRemedy(err)
-	}
-	s.Format, s.separator = CSV, t.Separator()
-	switch {
-	case t.Header() == "":
-		s.Format = JSONL
-	case s.separator == '\t':
-		s.Format = TSV
-	}
-	s.Reader = &textReader{f, o, t}
-	return nil
-}
-
-// detect returns the charset of a text that is not UTF-8 or UTF-16, which tell themselves; "" for those. At most the first max bytes are searched, unless it is 0.
-func detect(f File, max int64) (string, error) {
-	defer f.Seek(0, io.SeekStart) //nolint:errcheck // it was done before
-	buf, carry := make([]byte, sampleMax), 0
-	for read := int64(0); ; {
-		n, err := io.ReadFull(f, buf[carry:])
-		read += int64(n)
-		b := buf[:carry+n]
-		at := bytes.IndexFunc(b, func(r rune) bool { return r >= 0x80 })
-		last := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-		switch {
-		case err != nil && !last:
-			return "", err
-		case at < 0 && (last || max > 0 && read >= max):
-			return "", nil
-		case at < 0:
-			carry = 0
-			continue
-		case at > len(b)/2 && !last: // more of what follows it
-			carry = copy(buf, b[at:])
-			n, err = io.ReadFull(f, buf[carry:])
-			if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-				return "", err
-			}
-			b = buf[:carry+n]
-		}
-		if !last {
-			b = b[:bytes.LastIndexByte(b, '\n')+1]
-		}
-		if _, err := textio.Decode(b, ""); !errors.Is(err, textio.ErrCharset) {
-			return "", nil
-		}
-		found := chardet.Detect(b)
-		if _, err := textio.Decode(b, found.Encoding); err != nil {
-			return "", nil // the reader says what is wrong
-		}
-		return found.Encoding, nil
-	}
-}
-
-func (o Options) charsetRemedy(err error) error {
-	if errors.Is(err, textio.ErrCharset) {
-		return fault.New(fault.Invalid, "sheet.open", "", "%s", strings.TrimSuffix(err.Error(), ": "+textio.ErrCharset.Error())).WithRemedy("name its character set: %s gb18030", o.option("encoding"))
-	}
-	return err
-}
-
+// textReader reads CSV, TSV and JSON.
 type textReader struct {
-	f File
-	o Options
-	*textio.Reader
+	*textio.Table
+	s             *Source
+	o             Options
+	stream        io.Closer
+	names         []string // of a delimited text
+	writtenHeader []string // see textio.Table.Written
+	first         *Row     // was read ahead for the width of a table without a header
 }
 
-func (t *textReader) Next() (Row, error) {
-	r, err := t.Reader.Next()
-	if err != nil {
-		if errors.Is(err, textio.ErrEmpty) || errors.Is(err, textio.ErrHeader) {
-			err = io.EOF
-		}
-		return Row{}, t.o.charsetRemedy(err)
-	}
-	columns := len(t.Columns())
-	for len(r.Cells) > columns {
-		if last := len(r.Cells) - 1; r.Cells[last] == "" {
-			r.Cells = r.Cells[:last]
-			continue
-		}
-		return Row{}, fault.New(fault.Invalid, "sheet.read", "", "line %d has %d cells, and the header has %d columns", r.Line, len(r.Cells), columns).
-			WithRemedy("put quotes around cells that contain the separator")
-	}
-	row := Row{Cells: r.Cells}
-	if t.Header() == "" {
-		row.raw = json.RawMessage(strings.TrimSpace(t.Text()))
-	}
-	return row, nil
+// textRow is the Row.raw of a delimited text.
+type textRow struct {
+	written []string
+	gap     textio.Gap
 }
 
-func (t *textReader) Close() error { return t.f.Close() }
-
-// textWriter writes CSV and TSV.
-type textWriter struct {
-	w *csv.Writer
-	l layout
-}
-
-func newText(w io.Writer, separator byte, l layout, o WriterOptions) (Writer, error) {
-	if o.Mark {
-		if _, err := io.WriteString(w, "\ufeff"); err != nil {
-			return nil, err
-		}
-	}
-	t := &textWriter{w: csv.NewWriter(w), l: l}
-	t.w.Comma = rune(separator)
-	return t, t.w.Write(l.names)
-}
-
-func (t *textWriter) Write(row Row, values []string) error {
-	cells := t.l.cells(row, values)
-	for i, at := range t.l.places {
-		cells[at] = unformula(values[i])
-	}
-	return t.w.Write(cells)
-}
-
-func (t *textWriter) Close() error {
-	t.w.Flush()
-	return t.w.Error()
-}
-
-// unformula puts an apostrophe before a text that a spreadsheet program would run as a formula. Numbers and telephone numbers are none.
-func unformula(s string) string {
-	if s == "" || !strings.ContainsRune("=+-@\t\r", rune(s[0])) {
-		return s
-	}
-	if (s[0] == '+' || s[0] == '-') && strings.Trim(s[1:], "0123456789 .,()/-") == "" {
-		return s
-	}
-	return "'" + s
-}
-
-// jsonWriter writes JSON Lines.
-type jsonWriter struct {
-	w *bufio.Writer
-	l layout
-}
-
-func (j *jsonWriter) Write(row Row, values []string) error {
-	fields, err := fieldsOf(row, j.l.names)
+func (s *Source) readText(o Options) error {
+	encoding, err := s.chooseCharset(o)
 	if err != nil {
 		return err
 	}
-	for i, a := range j.l.added {
-		v, err := valueOf(values[i], a.Bare)
-		if err != nil {
+	t, notes := &textReader{s: s, o: o}, len(s.Notes)
+	if err := t.open(encoding, o.HeaderRow); err != nil {
+		return err
+	}
+	if t.Form != textio.Delimited {
+		s.Reader = t
+		return t.describeJSON()
+	}
+	// A table with one column looks like a title above a table if its cells contain a separator.
+	// The questions tell which of the two the user means.
+	if title, row := t.firstAbove(); o.HeaderRow == 0 && row > 0 && !hasAll(t.names, o.Wanted) && hasAll(title, o.Wanted) {
+		_ = t.stream.Close() // It was only read.
+		s.Notes, s.noted = s.Notes[:notes], nil
+		if err := t.open(encoding, row); err != nil {
 			return err
 		}
-		fields.set(a.Name, v)
 	}
-	_, err = j.w.Write(append(textio.Escape(fields.encode()), '\n'))
-	return err
+	s.Reader, s.Format, s.separator = t, CSV, t.Separator()
+	if s.separator == '\t' {
+		s.Format = TSV
+	}
+	t.describeHeader()
+	return nil
 }
 
-func (j *jsonWriter) Close() error { return j.w.Flush() }
-
-func valueOf(text string, bare bool) (json.RawMessage, error) {
-	if bare {
-		if text == "" {
-			return json.RawMessage("null"), nil
-		}
-		if json.Valid([]byte(text)) {
-			return json.RawMessage(text), nil
-		}
+// open reads the text from its start up to the header.
+func (t *textReader) open(encoding string, headerRow int) error {
+	stream, err := t.s.openText()
+	if err != nil {
+		return err
 	}
-	return encode(text)
+	t.stream = stream
+	options := textio.TableOptions{HeaderRow: headerRow, NoHeader: t.o.NoHeader, ColumnsMax: ColumnsMax}
+	if t.Table, err = textio.NewTable(textio.Text(stream, encoding), options); err == nil && t.Form == textio.Delimited {
+		t.writtenHeader = t.Written()
+		t.names, err = t.s.nameColumns(t.Table.Columns(), 0)
+	}
+	if err == nil && t.Form == textio.Delimited && t.o.NoHeader {
+		var first Row
+		if first, err = t.Next(); errors.Is(err, io.EOF) {
+			err = textio.ErrEmpty
+		}
+		t.first = &first
+	}
+	if err != nil {
+		_ = stream.Close() // It was only read.
+		return t.refusal(err)
+	}
+	return nil
 }
 
-// encode is json.Marshal of a text, without escapes for HTML.
-func encode(text string) (json.RawMessage, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(text)
-	return bytes.TrimSpace(b.Bytes()), err
-}
-
-// field is one of a JSON object; the order counts.
-type field struct {
-	name  string
-	value json.RawMessage
-}
-
-type fields []field
-
-// fieldsOf returns what a row of JSON has, or texts by the names of the columns.
-func fieldsOf(row Row, names []string) (all fields, err error) {
-	raw, ok := row.raw.(json.RawMessage)
-	if !ok {
-		for i, cell := range row.Cells {
-			v, err := encode(cell)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, field{names[i], v})
-		}
-		return all, nil
-	}
-	d := json.NewDecoder(bytes.NewReader(raw))
-	if t, err := d.Token(); err != nil || t != json.Delim('{') {
-		return nil, fmt.Errorf("a row is not a JSON object: %.100s", raw)
-	}
-	for d.More() {
-		name, err := d.Token()
-		if err != nil {
-			return nil, err
-		}
-		f := field{name: name.(string)}
-		if err := d.Decode(&f.value); err != nil {
-			return nil, err
-		}
-		all = append(all, f)
-	}
-	return all, nil
-}
-
-func (f *fields) set(name string, value json.RawMessage) {
-	for i := range *f {
-		if (*f)[i].name == name {
-			(*f)[i].value = value
-			return
+// firstAbove returns the first row above the header that is not empty, and its number; 0 if none.
+func (t *textReader) firstAbove() (cells []string, row int) {
+	for i, cells := range t.Above {
+		if strings.TrimSpace(strings.Join(cells, "")) != "" {
+			return cells, i + 1
 		}
 	}
-	*f = append(*f, field{name, value})
+	return nil, 0
 }
 
-func (f fields) encode() []byte {
-	b := []byte{'{'}
-	for i, x := range f {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		name, _ := encode(x.name) // a string encodes
-		b = append(append(append(b, name...), ':'), x.value...)
-	}
-	return append(b, '}')
+func hasAll(columns, names []string) bool {
+	var index Index
+	index.Extend(columns)
+	return !slices.ContainsFunc(names, func(name string) bool { return index.Find(name) < 0 })
 }
+
+var numeric = regexp.MustCompile(`^\s*[+-]?[0-9][0-9.,:/-]*\s*$`)
+
+// describeHeader states the guess of the header, if the file leaves room for another one.
+func (t *textReader) describeHeader() {
+	if t.o.HeaderRow > 0 || t.o.NoHeader {
+		return
+	}
+	override := "use " + t.o.headerOptions()
+	t.s.Hint = "if the names are in another row or missing, " + override
+	if _, row := t.firstAbove(); row > 0 {
+		t.s.Note("row %d is taken as the header, and the rows above it as titles, which only CSV and TSV output keeps; "+
+			"if that is wrong, %s", t.HeaderRow, override)
+	} else if at := slices.IndexFunc(t.s.Header, numeric.MatchString); at >= 0 {
+		t.s.Note("row %d is taken as the header, although it has the number %.40q; if that is wrong, %s",
+			t.HeaderRow, t.s.Header[at], override)
+	}
+}
+
+const recordsRemedy = `write a list of objects or one object in each line; in pandas: to_json(orient="records", lines=True)`
+
+func (t *textReader) describeJSON() error {
+	t.s.Format = JSONL
+	switch t.Form {
+	case textio.JSONList:
+		t.s.Format = JSON
+	case textio.JSONColumns:
+		t.s.Format, t.s.Hint = JSON, "if the keys of the JSON object are not the columns, "+recordsRemedy
+		t.s.Note("the JSON object is read as one member for each column, as pandas writes it; JSON output has one object for each row")
+	case textio.JSONObject:
+		t.s.Hint = "the file is a single JSON object, which is read as one row: for several rows, " + recordsRemedy
+	}
+	if err := t.o.checkNoHeaderOptions("JSON"); err != nil {
+		return errors.Join(err, t.stream.Close())
+	}
+	return nil
+}
+
+func (t *textReader) Columns() []string {
+	if t.Form == textio.Delimited {
+		return t.names
+	}
+	return t.Table.Columns()
+}
+
+func (t *textReader) Next() (Row, error) {
+	if first := t.first; first != nil {
+		t.first = nil
+		return *first, nil
+	}
+	r, err := t.Table.Next()
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, textio.ErrEmpty), errors.Is(err, textio.ErrHeader):
+		return Row{}, io.EOF
+	case err != nil:
+		return Row{}, t.refusal(err)
+	case t.Form != textio.Delimited:
+		return t.object(r)
+	case t.o.NoHeader && len(r.Cells) > len(t.names):
+		if t.names, err = t.s.nameColumns(nil, len(r.Cells)); err != nil {
+			return Row{}, err
+		}
+	}
+	for len(r.Cells) > len(t.names) && strings.TrimSpace(r.Cells[len(r.Cells)-1]) == "" {
+		r.Cells = r.Cells[:len(r.Cells)-1]
+	}
+	if len(r.Cells) > len(t.names) {
+		return Row{}, fault.New(fault.Invalid, "sheet.read", "", "line %d has %d cells, and the header has %d columns",
+			r.Line, len(r.Cells), len(t.names)).
+			WithRemedy("put quotes around cells that contain the separator, or add the missing names; if row %d is not the header, use %s",
+				t.HeaderRow, t.o.headerOptions())
+	}
+	written := t.Written()
+	for i, cell := range r.Cells[:min(len(written), len(r.Cells))] {
+		if cell == written[i] && strings.HasPrefix(cell, `"`) {
+			t.s.Note("line %d has a quote that is read as an ordinary character, because it does not enclose a cell: %.40q",
+				r.Line, cell)
+		}
+	}
+	return Row{Cells: r.Cells, raw: textRow{written, t.Gap()}}, nil
+}
+
+func (t *textReader) object(r textio.Row) (Row, error) {
+	text := strings.TrimSpace(t.Text())
+	if text[0] != '{' {
+		return Row{}, fault.New(fault.Invalid, "sheet.read", "", "row %d is not a JSON object, so it has no columns: %.60s", r.Number, text).
+			WithRemedy(`write each row as an object, like {"text":"hello"}`)
+	}
+	if key := t.RepeatedKey(); key != "" {
+		t.s.Note("a JSON object has the key %.100q more than once: its last value is used", key)
+	}
+	return Row{Cells: r.Cells, raw: json.RawMessage(text)}, nil
+}
+
+// refusal adds the remedy to an error of textio.
+func (t *textReader) refusal(err error) error {
+	if f, ok := errors.AsType[*fault.Error](err); ok {
+		return f
+	}
+	text, remedy := err.Error(), "correct the file there, or export it again"
+	syntax, isSyntax := errors.AsType[*json.SyntaxError](err)
+	switch {
+	case errors.Is(err, textio.ErrCharset):
+		text = strings.TrimSuffix(text, ": "+textio.ErrCharset.Error())
+		remedy = "name its character set, like " + t.o.option("encoding") + " gb18030 or windows-1252"
+	case errors.Is(err, textio.ErrHeaderRow):
+		remedy = "name the row with the names of the columns: " + t.o.headerOptions()
+	case errors.Is(err, textio.ErrEmpty):
+		remedy = "use a file with a header and at least one row"
+	case errors.Is(err, textio.ErrNoRows):
+		remedy = recordsRemedy
+	case errors.Is(err, textio.ErrLong):
+		return fault.New(fault.TooLarge, "sheet.read", "", "%s; the limit for a row is %d MiB", text, RowBytesMax>>20).
+			WithRemedy("shorten the longest cells, or %s", recordsRemedy)
+	case isSyntax && (strings.Contains(syntax.Error(), "character 'N'") || strings.Contains(syntax.Error(), "character 'I'")):
+		remedy = "JSON has no NaN, Infinity or None: write null instead"
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		text, remedy = text+": the file is incomplete", "copy or export it again"
+	}
+	return fault.New(fault.Invalid, "sheet.read", "", "%s", text).WithRemedy("%s", remedy)
+}
+
+func (t *textReader) Close() error { return errors.Join(t.stream.Close(), t.s.file.Close()) }

@@ -14,33 +14,46 @@ type cells struct {
 	head      string
 	line      int // of the next row
 	newest    []byte
-	fenced    bool // the table stands in a Markdown fence
+	fenced    bool  // the table stands in a Markdown fence
+	cellsMax  int   // as in scan
+	ends      []int // of the cells in newest
+	gap       Gap   // before newest
 }
 
 // fence begins and ends a table that was copied out of a chat.
 var fence = []byte("```")
 
 func newCells(w *window) (*cells, error) {
+	c := beginCells(w)
+	l := layoutOf(w.rest(), w.end)
+	c.separator = l.separator
+	c.skip(l.header)
+	return c, c.readHeader()
+}
+
+// beginCells skips byte order marks and the start of a Markdown fence.
+func beginCells(w *window) *cells {
 	w.at += len(w.rest()) - len(TrimMark(w.rest()))
 	c := &cells{w: w, line: 1, fenced: bytes.HasPrefix(w.rest(), fence)}
 	if end := bytes.IndexByte(w.rest(), '\n'); c.fenced && end >= 0 {
 		c.skip(end + 1)
 	}
-	l := layoutOf(w.rest(), w.end)
-	c.separator = l.separator
-	c.skip(l.header)
+	return c
+}
+
+func (c *cells) readHeader() error {
 	header, err := c.next()
 	if err == io.EOF {
-		return nil, ErrEmpty
+		return ErrEmpty
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the header: %w", err)
+		return fmt.Errorf("the header: %w", err)
 	}
 	c.names = header.Cells
 	if c.head = c.text(); c.head[len(c.head)-1] != '\n' {
 		c.head += "\n"
 	}
-	return c, nil
+	return nil
 }
 
 func (c *cells) columns() []string { return c.names }
@@ -54,7 +67,9 @@ func (c *cells) skip(size int) {
 }
 
 func (c *cells) next() (Row, error) {
+	c.gap = Gap{}
 	for {
+		afterCR := bytes.HasSuffix(c.newest, []byte("\r"))
 		r, err := c.record()
 		if err != nil {
 			return Row{}, err
@@ -65,7 +80,13 @@ func (c *cells) next() (Row, error) {
 		if c.fenced && bytes.Equal(bytes.TrimSpace(c.newest), fence) {
 			return Row{}, io.EOF
 		}
-		if !r.blank() && !ruled(c.newest, c.separator) {
+		switch {
+		case afterCR && string(c.newest) == "\r\n": // Python ends lines with CR CR LF on Windows.
+		case len(bytes.Trim(c.newest, "\r\n")) == 0:
+			c.gap.Lines++
+		case r.blank():
+			c.gap.Rows++
+		case !ruled(c.newest, c.separator):
 			return row, nil
 		}
 	}
@@ -86,19 +107,24 @@ func (c *cells) record() (record, error) {
 		if c.w.end && len(text) == 0 {
 			return record{}, io.EOF
 		}
-		s := scan{text: text, whole: c.w.end, separator: c.separator, columns: len(c.names)}
-		if r, ok := s.next(); ok {
+		if r, ok := c.scan(text, c.w.end); ok {
 			return r, nil
 		}
 		if len(text) < RowMax {
 			continue
 		}
-		s = scan{text: text, whole: true, separator: c.separator, columns: len(c.names)}
-		if r, _ := s.next(); r.size < len(text) {
+		if r, _ := c.scan(text, true); r.size < len(text) {
 			return r, nil // a quote that nothing closes
 		}
 		return record{}, fmt.Errorf("line %d begins a row of more than %d bytes", c.line, RowMax)
 	}
+}
+
+func (c *cells) scan(text []byte, whole bool) (record, bool) {
+	s := scan{text: text, whole: whole, separator: c.separator, columns: len(c.names), cellsMax: c.cellsMax, cellEnds: c.ends[:0]}
+	r, ok := s.next()
+	c.ends = s.cellEnds
+	return r, ok
 }
 
 // LineEnds counts the lines that end in a text: with LF, CRLF or CR.

@@ -2,6 +2,7 @@ package textio
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -61,6 +62,12 @@ func wideCharset(b []byte) charset {
 	return charset{}
 }
 
+// aliases are names of charsets in Python and Windows that the HTML standard does not have.
+var aliases = map[string]string{
+	"cp874": "windows-874", "cp932": "shift_jis", "cp936": "gbk", "cp949": "euc-kr", "cp950": "big5",
+	"latin-1": "latin1", "utf-8-sig": "utf-8", "macroman": "macintosh", "maccyrillic": "x-mac-cyrillic",
+}
+
 // charsetOf decides about a text. A byte order mark counts first, and the zero bytes of UTF-16. Then comes UTF-8, whatever was declared: declarations are often
 // defaults, and text in another charset is practically never valid UTF-8. Only ASCII proves nothing: some charsets consist of it.
 // Nothing else is guessed: most bytes mean something in each of the older charsets. declared is "" where nobody named one. start tells that b is
@@ -75,7 +82,7 @@ func charsetOf(b []byte, declared string, start bool) (charset, error) {
 	case declared == "", utf8.Valid(b) && bytes.IndexByte(b, 0) < 0 && bytes.ContainsFunc(b, func(r rune) bool { return r >= utf8.RuneSelf }):
 		return charset{name: "UTF-8"}, nil
 	}
-	enc, err := htmlindex.Get(declared)
+	enc, err := htmlindex.Get(cmp.Or(aliases[strings.ToLower(declared)], declared))
 	if err != nil {
 		return charset{}, fmt.Errorf("unknown character set %q: %w", declared, ErrCharset)
 	}
@@ -97,7 +104,7 @@ func Decode(b []byte, declared string) ([]byte, error) {
 	b = b[c.skip:]
 	if c.enc == nil {
 		if !utf8.Valid(b) {
-			return nil, notUTF8(b)
+			return nil, notUTF8(b, 0)
 		}
 		return bytes.TrimSuffix(trimMarks(b), endOfFile), nil
 	}
@@ -143,7 +150,7 @@ func Suggested(err error) string {
 }
 
 // notUTF8 says where a text is no UTF-8, and how the word there reads in the usual charsets: a person sees which one is right.
-func notUTF8(b []byte) error {
+func notUTF8(b []byte, linesBefore int) error {
 	at, good, bad := 0, 0, 0 // good are characters beyond ASCII, bad are bytes
 	for i := 0; i < len(b); {
 		r, n := utf8.DecodeRune(b[i:])
@@ -157,7 +164,7 @@ func notUTF8(b []byte) error {
 		}
 		i += n
 	}
-	line := 1 + bytes.Count(b[:at], []byte("\n"))
+	line := linesBefore + 1 + bytes.Count(b[:at], []byte("\n"))
 	if good > bad {
 		return fmt.Errorf("the data is not valid UTF-8: line %d has the byte 0x%X, while the other characters are UTF-8: correct this character", line, b[at])
 	}

@@ -8,6 +8,9 @@
 //	             ├──► Lines ──► one line after the other, each of a bounded length
 //	             └──► Values ──► one JSON value after the other, over any number of lines
 //
+// Table is a Reader for callers that write the file again: it takes a header row, and keeps quotes,
+// titles and empty rows. EscapeFormula is the rule for formulas in every CSV output.
+//
 // PackedAs names the format of a file that is no text.
 //
 // charset.go, layout.go, packed.go and record.go are pure. Reader and Lines need the memory of one row, however many there are.

@@ -150,3 +150,16 @@ func number(s string) bool {
 	_, err := strconv.ParseFloat(strings.Replace(strings.TrimSpace(s), ",", ".", 1), 64)
 	return err == nil
 }
+
+// separatorOf returns the separator of a table whose first row is known, or 0 for one column. That
+// row has the separator. Without a header, most rows must also have the same number of cells.
+func separatorOf(sample []byte, whole, noHeader bool) (best byte) {
+	most := 0.0
+	for _, separator := range separators {
+		rows := recordsOf(sample, whole, separator)
+		if _, share := commonWidth(rows); share > most && len(rows[0].cells) > 1 && (!noHeader || share > 0.5) {
+			best, most = separator, share
+		}
+	}
+	return best
+}

@@ -18,6 +18,8 @@ type scan struct {
 	separator byte // 0: there is one column
 	columns   int  // of the header; 0 before it is known
 	literal   tabs
+	cellsMax  int   // a record is cut to one cell more; 0: no bound
+	cellEnds  []int // where each cell of the record ends
 }
 
 // tabs tells how quotes around tabs are read in the record. It is decided once a record.
@@ -37,7 +39,12 @@ func (s *scan) next() (record, bool) {
 		if !ok {
 			return record{}, false
 		}
-		cells = append(cells, cell)
+		switch {
+		case s.cellsMax == 0 || len(cells) <= s.cellsMax:
+			cells, s.cellEnds = append(cells, cell), append(s.cellEnds, end)
+		case cell != "":
+			cells[s.cellsMax] = cell
+		}
 		if end < len(s.text) && s.separator != 0 && s.text[end] == s.separator {
 			at = end
 			continue

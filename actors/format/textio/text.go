@@ -3,6 +3,8 @@ package textio
 import (
 	"bufio"
 	"bytes"
+	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
@@ -21,6 +23,7 @@ type text struct {
 	in       *bufio.Reader
 	declared string
 	begun    bool
+	lines    int       // that ended before out was set
 	out      io.Reader // nil while all was ASCII
 }
 
@@ -45,7 +48,9 @@ func (t *text) Read(p []byte) (int, error) {
 		return t.rest(p)
 	}
 	t.begun = true
-	return t.in.Read(p[:min(len(p), ascii)])
+	n, err := t.in.Read(p[:min(len(p), ascii)])
+	t.lines += bytes.Count(p[:n], []byte("\n"))
+	return n, err
 }
 
 func (t *text) rest(p []byte) (int, error) {
@@ -72,13 +77,38 @@ func (t *text) decide(b []byte, whole bool) error {
 	if _, err := t.in.Discard(c.skip); err != nil {
 		return err
 	}
-	if c.enc != nil {
+	switch {
+	case c.enc != nil && strings.HasPrefix(c.name, "utf-"): // UTF-16 and UTF-32 can hold U+FFFD.
 		t.out = transform.NewReader(t.in, c.enc.NewDecoder())
-		return nil
+	case c.enc != nil:
+		t.out = transform.NewReader(t.in, transform.Chain(c.enc.NewDecoder(), &validator{charset: c, lines: t.lines}))
+	case !utf8.Valid(b[c.skip:]):
+		return notUTF8(b[c.skip:], t.lines)
+	default:
+		t.out = transform.NewReader(t.in, &validator{charset: c, lines: t.lines})
 	}
-	if !utf8.Valid(b[c.skip:]) {
-		return notUTF8(b[c.skip:])
-	}
-	t.out = transform.NewReader(t.in, encoding.UTF8Validator)
 	return nil
+}
+
+// validator passes UTF-8 on, and names the line of the first invalid character. A decoder of
+// another charset marks such a character with U+FFFD.
+type validator struct {
+	transform.NopResetter
+	charset
+	lines int
+}
+
+// Transform implements transform.Transformer.
+func (v *validator) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	n, _, err := encoding.UTF8Validator.Transform(dst, src, atEOF)
+	if at := bytes.Index(dst[:n], []byte("\uFFFD")); at >= 0 && v.enc != nil {
+		line := v.lines + bytes.Count(dst[:at], []byte("\n")) + 1
+		return at, at, fmt.Errorf("line %d is not valid %s: %w", line, v.name, ErrCharset)
+	}
+	v.lines += bytes.Count(dst[:n], []byte("\n"))
+	if errors.Is(err, encoding.ErrInvalidUTF8) {
+		err = fmt.Errorf("the data is not valid UTF-8: line %d has the byte 0x%X, while earlier lines are UTF-8: correct this character",
+			v.lines+1, src[n])
+	}
+	return n, n, err
 }

@@ -14,45 +14,44 @@ import (
 
 // names are the columns of JSON objects, in the order in which they came.
 type names struct {
-	all    []string
-	places map[string]int
+	all      []string
+	places   map[string]int
+	max      int    // more than max+1 columns are left out; 0: no bound
+	rows     int    // objects that were read
+	lastRow  []int  // for each column, the last object that had it
+	repeated string // see Table.RepeatedKey
 }
 
-func (n *names) columns() []string { return slices.Clone(n.all) }
+func (n *names) columns() []string { return slices.Clip(n.all) }
 func (n *names) header() string    { return "" }
 
 // cells returns the values of an object in the order of the columns, and of another value that value itself. Texts are without their
 // quotes, null is empty, everything else is as written.
-func (n *names) cells(value json.RawMessage) ([]string, error) {
-	d := json.NewDecoder(bytes.NewReader(value))
+func (n *names) cells(value json.RawMessage) []string {
 	if value[0] != '{' {
-		return []string{Plain(value)}, nil
+		return []string{Plain(value)}
 	}
-	if _, err := d.Token(); err != nil {
-		return nil, err
-	}
+	n.rows++
 	cells := make([]string, len(n.all))
-	for d.More() {
-		name, err := d.Token()
-		if err != nil {
-			return nil, err
-		}
-		var v json.RawMessage
-		if err := d.Decode(&v); err != nil {
-			return nil, err
-		}
-		at, known := n.places[name.(string)]
+	for name, v := range Members(value) {
+		at, known := n.places[name]
 		if !known {
+			if n.max > 0 && len(n.all) > n.max {
+				break
+			}
 			if n.places == nil {
 				n.places = map[string]int{}
 			}
 			at = len(n.all)
-			n.places[name.(string)] = at
-			n.all, cells = append(n.all, name.(string)), append(cells, "")
+			n.places[name] = at
+			n.all, n.lastRow, cells = append(n.all, name), append(n.lastRow, 0), append(cells, "")
 		}
-		cells[at] = Plain(v)
+		if n.lastRow[at] == n.rows {
+			n.repeated = name
+		}
+		cells[at], n.lastRow[at] = Plain(v), n.rows
 	}
-	return cells, nil
+	return cells
 }
 
 // Plain is a JSON value as a cell: a text without its quotes, null as nothing, everything else as written.
@@ -81,7 +80,7 @@ func jsonSource(w *window) (source, error) {
 	case sample[0] == '[' && startsJSON(sample, w.end):
 		return newJSONList(w), nil
 	case startsJSON(sample, w.end):
-		return nil, errors.New("the data is a single JSON object, which has no rows")
+		return nil, ErrNoRows
 	}
 	if inner := bytes.TrimLeft(sample[1:], " \t\r\n"); len(inner) > 0 && (inner[0] == '{' || sample[0] == '{' && inner[0] == '"') {
 		return nil, errors.New("the data starts like JSON, but is not valid JSON")
@@ -117,8 +116,7 @@ func (j *jsonLines) next() (Row, error) {
 			return Row{}, fmt.Errorf("line %d is not valid JSON: %w", j.in.Number(), err)
 		}
 		j.newest = string(line) + "\n"
-		cells, err := j.cells(line)
-		return Row{Line: j.in.Number(), Cells: cells}, err
+		return Row{Line: j.in.Number(), Cells: j.cells(line)}, nil
 	}
 }
 
@@ -224,7 +222,6 @@ func (j *jsonList) next() (Row, error) {
 	if err := json.Compact(&line, value); err != nil {
 		return Row{}, err
 	}
-	cells, err := j.cells(line.Bytes())
 	j.newest = line.String() + "\n"
-	return Row{Cells: cells}, err
+	return Row{Cells: j.cells(line.Bytes())}, nil
 }

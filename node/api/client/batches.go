@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -98,6 +99,8 @@ type Table struct {
 	Rows      int        `json:"rows,omitempty"`   // only the first ones that have a question; 0: all
 	Sheet     string     `json:"sheet,omitempty"`
 	Encoding  string     `json:"encoding,omitempty"`
+	HeaderRow int        `json:"header_row,omitempty"` // the row with the column names, from 1; 0: it is guessed
+	NoHeader  bool       `json:"no_header,omitempty"`
 }
 
 // Question is asked about each row. One of Column, Columns and Schema names what its answer fills.
@@ -115,6 +118,7 @@ type Preview struct {
 	Sheets  []string   `json:"sheets"`
 	Columns []string   `json:"columns"`
 	Rows    [][]string `json:"rows"`
+	Notes   []string   `json:"notes"` // what was guessed about the file
 }
 
 // PreviewTable returns the first rows of a table that was uploaded. sheet and encoding may be empty.
@@ -132,11 +136,23 @@ func (c *Client) PreviewTable(ctx context.Context, file string, rows int, sheet,
 // BatchContent copies the table of a batch with its answers, or the results of another batch as rows, to w. format is csv, tsv, jsonl, xlsx or parquet; "" is
 // that of the input.
 func (c *Client) BatchContent(ctx context.Context, id, format string, w io.Writer) error {
+	_, err := c.BatchTable(ctx, id, format, w)
+	return err
+}
+
+// BatchTable is BatchContent, and also returns the notes about the table and its format.
+func (c *Client) BatchTable(ctx context.Context, id, format string, w io.Writer) (notes []string, err error) {
 	path := "/v1/batches/" + url.PathEscape(id) + "/content"
 	if format != "" {
 		path += "?format=" + url.QueryEscape(format)
 	}
-	return c.copyTo(ctx, path, id, w)
+	header, err := c.copyTo(ctx, path, id, w)
+	for _, value := range header.Values(wire.TableNoteHeader) {
+		if note, err := url.PathUnescape(value); err == nil {
+			notes = append(notes, note)
+		}
+	}
+	return notes, err
 }
 
 // UploadFile uploads the input of a batch from r and returns the file's id. sent, unless nil, is called as bytes go.
@@ -243,17 +259,19 @@ func (c *Client) askBatch(ctx context.Context, path string, extra time.Duration,
 
 // FileContent copies a file's bytes to w.
 func (c *Client) FileContent(ctx context.Context, id string, w io.Writer) error {
-	return c.copyTo(ctx, "/v1/files/"+url.PathEscape(id)+"/content", id, w)
+	_, err := c.copyTo(ctx, "/v1/files/"+url.PathEscape(id)+"/content", id, w)
+	return err
 }
 
-func (c *Client) copyTo(ctx context.Context, path, id string, w io.Writer) error {
+func (c *Client) copyTo(ctx context.Context, path, id string, w io.Writer) (http.Header, error) {
 	resp, err := c.send(ctx, c.servers.current(), "client.file", http.MethodGet, path, "", nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(w, resp.Body); err != nil {
-		return fault.New(fault.Unavailable, "client.file", id, "%w", err).WithRemedy("the output file is incomplete: repeat the request")
+		return nil, fault.New(fault.Unavailable, "client.file", id, "%w", err).
+			WithRemedy("the output file is incomplete: repeat the request")
 	}
-	return nil
+	return resp.Header, nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -26,7 +27,7 @@ type Batches interface {
 	Retry(ctx context.Context, id, of string, again batch.Again) (batch.State, error)
 	Used(ctx context.Context, file string) (batch string, err error) // by one that has not ended
 
-	Preview(ctx context.Context, file string, rows int, sheet, encoding string) (*batch.Preview, error)
+	Preview(ctx context.Context, file string, rows int, read tablefile.Options) (*batch.Preview, error)
 	Content(ctx context.Context, id, format string) (*batch.Content, error)
 }
 
@@ -122,6 +123,7 @@ type batchObject struct {
 	CallbackURL string         `json:"callback_url,omitempty"`
 	RetryOf     string         `json:"retry_of,omitempty"`
 	Table       *batch.Table   `json:"table,omitempty"`
+	TableNotes  []string       `json:"table_notes,omitempty" doc:"What was guessed about the table, and how to override it."`
 	Warnings    uint64         `json:"warnings,omitempty" doc:"Number of completed lines whose answer has a warning, for example because it was cut off."`
 }
 
@@ -161,6 +163,7 @@ func batchOf(id string, s batch.State) batchObject {
 	o := batchObject{ID: id, Object: "batch", Endpoint: h.Endpoint, Model: some(s.Model), InputFileID: tenant.Bare(h.Input()), Window: h.Window, Status: s.Phase.Status(),
 		CreatedAt: s.CreatedAt.Unix(), InProgressAt: unix(s.InProgressAt), ExpiresAt: unix(s.ExpiresAt), Metadata: h.Metadata,
 		CancellingAt: unix(s.CancelledAt), Paused: s.Paused, Priority: s.Priority, MixedModels: h.MixedModels, CallbackURL: h.CallbackURL, RetryOf: tenant.Bare(h.RetryOf), Table: h.Table}
+	o.TableNotes = h.TableNotes
 	if s.CancelledAt.IsZero() {
 		o.FinalizingAt = unix(s.StoppedAt)
 	}

@@ -111,6 +111,9 @@ func (s scribe) batches() {
 	lowest, highest := 0.0, float64(batch.PreviewMax)
 	s.add("file-table", "GET", "/v1/files/{id}/table", "Get the columns and the first rows of a table", nil, s.of(batch.Preview{}), named("file"),
 		query("rows", "Number of rows.", &huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batch.PreviewRows}),
-		query("sheet", "Sheet of a workbook. Default: the first one.", text), query("encoding", "Character set of a text file. Default: it is detected.", text))
+		query("sheet", "Sheet of a workbook. Default: the first one.", text),
+		query("encoding", "Character set of a text file. Default: it is detected.", text),
+		query("header_row", "Row with the column names, from 1. Default: a guess.", &huma.Schema{Type: "integer", Minimum: &lowest}),
+		query("no_header", "The first row is data.", &huma.Schema{Type: "boolean"}))
 	s.add("retry-batch", "POST", "/v1/batches/{id}/retry", "Create a batch from the lines that did not complete", nil, one, named("batch"), key)
 }

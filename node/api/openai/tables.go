@@ -1,6 +1,7 @@
 package openai
 
 import (
+	"cmp"
 	"io"
 	"mime"
 	"net/http"
@@ -11,12 +12,15 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/xlsx"
+	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 // mediaOf are the types of tables by their format.
 var mediaOf = map[string]string{
 	tablefile.CSV: "text/csv; charset=utf-8", tablefile.TSV: "text/tab-separated-values; charset=utf-8", tablefile.JSONL: "application/x-ndjson",
+	tablefile.JSON: "application/json",
 	tablefile.XLSX: "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet", tablefile.Parquet: "application/vnd.apache.parquet",
 }
 
@@ -45,14 +49,27 @@ func known(r *http.Request, names ...string) error {
 	return nil
 }
 
-func (s *server) previewTable(w http.ResponseWriter, r *http.Request) {
-	query := r.URL.Query()
-	rows, err := batch.PreviewRows, known(r, "rows", "sheet", "encoding")
-	if text := query.Get("rows"); text != "" && err == nil {
-		if rows, err = strconv.Atoi(text); err != nil {
-			err = Invalid("rows", "", "'rows' is %.40q: use 0 to %d", text, batch.PreviewMax)
-		}
+// previewQuery reads the parameters of a preview.
+func previewQuery(r *http.Request) (rows int, read tablefile.Options, err error) {
+	if err := known(r, "rows", "sheet", "encoding", "header_row", "no_header"); err != nil {
+		return 0, read, err
 	}
+	query := r.URL.Query()
+	read.Sheet, read.Encoding = query.Get("sheet"), query.Get("encoding")
+	if rows, err = strconv.Atoi(cmp.Or(query.Get("rows"), strconv.Itoa(batch.PreviewRows))); err != nil {
+		return 0, read, Invalid("rows", "", "'rows' is %.40q: use 0 to %d", query.Get("rows"), batch.PreviewMax)
+	}
+	if read.HeaderRow, err = strconv.Atoi(cmp.Or(query.Get("header_row"), "0")); err != nil {
+		return 0, read, Invalid("header_row", "", "'header_row' is %.40q: use the number of a row, from 1", query.Get("header_row"))
+	}
+	if read.NoHeader, err = strconv.ParseBool(cmp.Or(query.Get("no_header"), "false")); err != nil {
+		return 0, read, Invalid("no_header", "", "'no_header' is %.40q: use true or false", query.Get("no_header"))
+	}
+	return rows, read, nil
+}
+
+func (s *server) previewTable(w http.ResponseWriter, r *http.Request) {
+	rows, read, err := previewQuery(r)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -62,7 +79,7 @@ func (s *server) previewTable(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer leave()
-	p, err := s.Batches.Preview(r.Context(), r.PathValue("id"), rows, query.Get("sheet"), query.Get("encoding"))
+	p, err := s.Batches.Preview(r.Context(), r.PathValue("id"), rows, read)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -90,9 +107,12 @@ func (s *server) batchContent(w http.ResponseWriter, r *http.Request) {
 	defer c.Close() //nolint:errcheck // it was read only
 	begin := func() {
 		h := w.Header()
-		h.Set("Content-Type", mediaOf[c.Format])
+		h.Set("Content-Type", cmp.Or(xlsx.MediaType(c.Filename), mediaOf[c.Format]))
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Content-Disposition", attachment(c.Filename))
+		for _, note := range c.Notes() {
+			h.Add(wire.TableNoteHeader, url.PathEscape(note))
+		}
 	}
 	if r.Method == http.MethodHead {
 		begin()

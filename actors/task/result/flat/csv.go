@@ -4,21 +4,24 @@ import (
 	"encoding/csv"
 	"io"
 	"strconv"
-	"strings"
 	"time"
+
+	"github.com/open-autoglm/autoglm/actors/format/textio"
 )
 
 // CSV writes rows as RFC 4180 has it, with LF at the end of a line. Times are RFC 3339 in UTC.
 type CSV struct {
 	w *csv.Writer
 
-	// EscapeFormulas puts an apostrophe before a text that a spreadsheet would run as a formula: one that begins with =, +, -, @, a tab or
-	// a carriage return. It alters data, so it is for files that people open, not for those that programs read.
+	// EscapeFormulas applies textio.EscapeFormula to each field. NewCSV sets it.
 	EscapeFormulas bool
 }
 
 // NewCSV writes to w. Flush ends it, and may be called in between.
-func NewCSV(w io.Writer) *CSV { return &CSV{w: csv.NewWriter(w)} }
+func NewCSV(w io.Writer) *CSV { return &CSV{w: csv.NewWriter(w), EscapeFormulas: true} }
+
+// UseTabs separates the fields with tabs.
+func (c *CSV) UseTabs() { c.w.Comma = '\t' }
 
 // Header writes the names of the columns.
 func (c *CSV) Header() error { return c.w.Write(Columns()) }
@@ -28,9 +31,7 @@ func (c *CSV) Write(row *Row) error {
 	fields := row.Texts()
 	if c.EscapeFormulas {
 		for i, f := range fields {
-			if f != "" && strings.ContainsRune("=+-@\t\r", rune(f[0])) {
-				fields[i] = "'" + f
-			}
+			fields[i] = textio.EscapeFormula(f)
 		}
 	}
 	return c.w.Write(fields)

@@ -71,7 +71,7 @@ func TestCSV(t *testing.T) {
 		w := flat.NewCSV(&b)
 		w.EscapeFormulas = escape
 		require.NoError(t, w.Header())
-		for _, answer := range []string{"=1+1", "+1", "-1", "@x", "\tx", "a=b", "", "line\nline,\"q\""} {
+		for _, answer := range []string{"=1+1", "+x", "-x", "@x", "\t=x", "-1e-7", "", "line\nline,\"q\""} {
 			require.NoError(t, w.Write(&flat.Row{TaskID: "t", Answer: answer, PromptTokens: 7, CreatedAt: created}))
 		}
 		require.NoError(t, w.Flush())
@@ -81,9 +81,9 @@ func TestCSV(t *testing.T) {
 		return all[1:]
 	}
 	plain, escaped := write(false), write(true)
-	want := []string{"=1+1", "+1", "-1", "@x", "\tx", "a=b", "", "line\nline,\"q\""}
+	want := []string{"=1+1", "+x", "-x", "@x", "\t=x", "-1e-7", "", "line\nline,\"q\""}
 	for i, answer := range want {
-		require.Equal(t, answer, plain[i][6], "unaltered unless asked for")
+		require.Equal(t, answer, plain[i][6], "unaltered on request")
 		require.Equal(t, "7", escaped[i][8])
 		require.Equal(t, "2026-03-04T05:06:07.123456Z", plain[i][10])
 		require.Empty(t, plain[i][11])

@@ -11,6 +11,7 @@ package tablerun
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -43,8 +44,9 @@ type Job struct {
 	Path     string
 	Name     string // of the file, for people
 	Options  tablefile.Options
-	Server   string // whose answers are kept apart from those of other servers
-	Fresh    bool   // do not use answers of earlier runs
+	Output   *tablefile.Output // Name and Format, to be checked before any question; nil for a sample
+	Server   string            // whose answers are kept apart from those of other servers
+	Fresh    bool              // do not use answers of earlier runs
 	Window   string
 	Priority *task.Priority
 
@@ -53,7 +55,9 @@ type Job struct {
 	Progress func(Count)          // called from one goroutine; may be nil
 	Every    time.Duration        // between two looks at the batch
 	Warn     func(warning string) // called for each answer with a warning; may be nil
+	Note     func(note string)    // called once for each note about the table; may be nil
 
+	noted  map[string]bool
 	warned bool // The Store has answers with warnings. Otherwise no cell needs to look for one.
 }
 
@@ -79,11 +83,12 @@ type Count struct {
 
 // plan writes the questions that have no answer yet to w, as the lines of a batch. rows bounds the rows with a question; 0: all.
 func (j *Job) plan(w io.Writer, rows int, c *Count) (names []string, err error) {
-	table, err := tablefile.Open(j.Path, j.Options)
+	table, err := j.open()
 	if err != nil {
 		return nil, err
 	}
 	defer table.Close()
+	defer j.tell(table)
 	c.Format = table.Format
 	err = j.Walk(table, rows, func(row tablefile.Row, questions []string) error {
 		c.Rows++
@@ -100,7 +105,32 @@ func (j *Job) plan(w io.Writer, rows int, c *Count) (names []string, err error) 
 		return nil
 	})
 	c.Wide = c.Wide || slices.ContainsFunc(table.Columns(), columns.Wide)
+	if err == nil && j.Output != nil {
+		output := *j.Output
+		output.Format, output.Columns, output.Rows = cmp.Or(output.Format, table.Format), table.Columns(), c.Rows
+		err = j.CheckOutput(table, output, columns.Notes{Errors: true, Warnings: true})
+	}
 	return table.Columns(), err
+}
+
+func (j *Job) open() (source *tablefile.Source, err error) {
+	if j.Options.Wanted, err = j.Names(); err != nil {
+		return nil, err
+	}
+	return tablefile.Open(j.Path, j.Options)
+}
+
+// tell passes on the notes of a source that are new. The table is read more than once.
+func (j *Job) tell(source *tablefile.Source) {
+	if j.noted == nil {
+		j.noted = map[string]bool{}
+	}
+	for _, note := range source.Notes {
+		if !j.noted[note] && j.Note != nil {
+			j.Note(note)
+		}
+		j.noted[note] = true
+	}
 }
 
 func (j *Job) key(s *task.Spec) (key, []byte, error) {
@@ -135,7 +165,7 @@ func (j *Job) ask(w io.Writer, spec *task.Spec, c *Count) error {
 		return nil
 	}
 	c.Questions++
-	if err := spec.Validate(); err != nil { // one cell that is too long must not stop the others
+	if err := j.Validate(spec); err != nil { // one cell that is too long must not stop the others
 		c.Failed++
 		return j.Store.fail(k, fault.Sentence(err))
 	}

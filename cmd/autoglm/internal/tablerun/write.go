@@ -10,7 +10,7 @@ import (
 
 // Rows reads the table again and calls f with each row and its answers, up to the first rows rows that have a question; 0: all.
 func (j *Job) Rows(rows int, f func(source *tablefile.Source, row tablefile.Row, answers []columns.Answer) error) error {
-	source, err := tablefile.Open(j.Path, j.Options)
+	source, err := j.open()
 	if err != nil {
 		return err
 	}
@@ -56,11 +56,12 @@ func (j *Job) answer(ask int, question string) (a columns.Answer, err error) {
 
 // Write writes the table with the answers.
 func (j *Job) Write(w io.Writer, format string, columns []string, notes columns.Notes, o tablefile.WriterOptions) error {
-	source, err := tablefile.Open(j.Path, j.Options)
+	source, err := j.open()
 	if err != nil {
 		return err
 	}
 	defer source.Close()
+	defer j.tell(source)
 	out, err := j.NewWriter(w, format, source, columns, notes, o)
 	if err != nil {
 		return err

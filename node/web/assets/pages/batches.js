@@ -93,7 +93,8 @@ class Batches extends Page {
 /** Sends a file, and opens the page where it becomes a batch. */
 function dropZone() {
   const status = h('div', { role: 'status' });
-  const file = h('input', { type: 'file', class: 'off-screen', id: 'table-file', accept: '.csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.jsonl,.ndjson,.json' });
+  const file = h('input', { type: 'file', class: 'off-screen', id: 'table-file',
+    accept: '.csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.jsonl,.ndjson,.json,.gz,.bz2,.zst' });
   const zone = h('div', { class: 'drop' }, h('p', {}, 'Drop a table or a file of requests here, or ', h('label', { for: 'table-file', class: 'link' }, 'choose a file'), '.'),
     h('p', { class: 'faint' }, 'CSV, Excel, Parquet or JSON Lines. A model answers a question about each row.'), file, status);
   const send = async (/** @type {File | undefined} */ chosen) => {

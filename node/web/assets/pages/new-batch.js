@@ -10,7 +10,12 @@ import { loading, trouble } from '../parts/notice.js';
 import { ended } from './batches.js';
 import { modelSelect } from '../parts/model-select.js';
 
-/** @typedef {{ format: string, sheet?: string, sheets?: string[], columns: string[], rows: string[][] }} Preview */
+/**
+ * @typedef {{ format: string, sheet?: string, sheets?: string[], columns: string[],
+ *   rows: string[][], notes?: string[] }} Preview
+ * @typedef {{ sheet?: string, encoding?: string, header_row?: number,
+ *   no_header?: boolean }} ReadOptions
+ */
 /** @typedef {{ column?: string, question: string, columns?: string }} Question */
 
 const previewRows = 10;
@@ -20,7 +25,8 @@ const lookEvery = 500; // milliseconds, at a preview's answers
 export class NewBatch extends HTMLElement {
   #file;
   #name = '';
-  #sheet = '';
+  /** @type {ReadOptions} overrides the guesses about the file */
+  #read = {};
   #table = h('div', {}, loading());
   #questions = h('div');
   #model = modelSelect();
@@ -43,14 +49,41 @@ export class NewBatch extends HTMLElement {
 
   async #open() {
     try {
-      const [info, /** @type {Preview} */ preview] = await Promise.all([get(at('files', this.#file)), get(`${at('files', this.#file)}/table`, { rows: previewRows, sheet: this.#sheet || undefined })]);
+      const [info, /** @type {Preview} */ preview] = await Promise.all([
+        get(at('files', this.#file)), get(`${at('files', this.#file)}/table`, { rows: previewRows, ...this.#read })]);
       this.#name = info.filename;
       this.querySelector('h1')?.replaceChildren(this.#name);
       if (preview.format === 'jsonl' && preview.columns.includes('custom_id') && preview.columns.includes('body')) this.#requests(preview);
       else this.#form(preview);
     } catch (err) {
-      this.#table.replaceChildren(trouble(err), h('p', {}, h('a', { href: to('batches') }, 'Choose another file')));
+      this.#table.replaceChildren(trouble(err), this.#options(), h('p', {}, h('a', { href: to('batches') }, 'Choose another file')));
     }
+  }
+
+  /** Reads the file again with other options. @param {ReadOptions} change */
+  #reopen(change) {
+    this.#read = { ...this.#read, ...change };
+    void this.#open();
+  }
+
+  /** The controls that override the guesses about the file. @param {string} [format] */
+  #options(format) {
+    /**
+     * @param {string} label
+     * @param {Record<string, unknown>} attributes
+     * @param {(input: HTMLInputElement) => ReadOptions} read
+     */
+    const field = (label, attributes, read) => h('label', { class: 'inline' }, h('span', {}, `${label} `),
+      h('input', { ...attributes, onchange: (/** @type {Event} */ e) => this.#reopen(read(/** @type {HTMLInputElement} */ (e.target))) }));
+    const { header_row: row, no_header: none, encoding } = this.#read;
+    const hasHeader = !['jsonl', 'json', 'parquet'].includes(format ?? '');
+    return h('div', { class: 'filters' },
+      hasHeader && field('Header row', { type: 'number', min: 1, placeholder: 'guessed', value: row ?? '' },
+        (input) => ({ header_row: Number(input.value) || undefined, no_header: undefined })),
+      hasHeader && field('No header', { type: 'checkbox', checked: none === true },
+        (input) => ({ no_header: input.checked || undefined, header_row: undefined })),
+      format !== 'xlsx' && format !== 'parquet' && field('Character set', { placeholder: 'guessed', value: encoding ?? '' },
+        (input) => ({ encoding: input.value.trim() || undefined })));
   }
 
   /** A file of OpenAI's Batch API. @param {Preview} preview */
@@ -65,13 +98,15 @@ export class NewBatch extends HTMLElement {
     const rows = dataTable({ label: 'First rows', key: (/** @type {{ n: number, cells: string[] }} */ r) => String(r.n), columns: preview.columns.map((name, i) => ({ title: name, cell: (r) => h('span', { title: r.cells[i] }, r.cells[i] ?? '') })) });
     rows.rows = preview.rows.slice(0, 5).map((cells, n) => ({ n, cells }));
     const sheets = preview.sheets ?? [];
-    const sheet = sheets.length > 1 && h('label', {}, h('span', {}, 'Sheet'), h('select', { onchange: (/** @type {Event} */ e) => { this.#sheet = /** @type {HTMLSelectElement} */ (e.target).value; void this.#open(); } },
+    const sheet = sheets.length > 1 && h('label', {}, h('span', {}, 'Sheet'),
+      h('select', { onchange: (/** @type {Event} */ e) => this.#reopen({ sheet: /** @type {HTMLSelectElement} */ (e.target).value }) },
       sheets.map((s) => h('option', { value: s, selected: s === preview.sheet }, s))));
     const names = h('p', { class: 'names' }, 'Insert a column: ', preview.columns.map((c) => h('button', { type: 'button', onclick: () => this.#insert(c) }, c)));
     if (!this.#questions.children.length) this.#add(preview.columns[0] ?? '');
     this.#buttons.replaceChildren(h('button', { type: 'button', onclick: () => this.#add('') }, 'Add another column'), h('label', { class: 'inline' }, h('span', {}, 'Model '), this.#model),
       h('button', { type: 'button', onclick: () => this.#preview() }, `Preview ${sampleRows} answers`), h('button', { type: 'button', class: 'primary', onclick: () => this.#start(this.#spec()) }, 'Start for all rows'));
-    this.#table.replaceChildren(...[sheet, section('First rows', null, rows),
+    const notes = preview.notes && h('div', { class: 'notice', role: 'status' }, preview.notes.map((note) => h('p', {}, `Note: ${note}`)));
+    this.#table.replaceChildren(...[sheet, this.#options(preview.format), notes, section('First rows', null, rows),
       section('New columns', null, names, this.#questions, this.#buttons), this.#out].filter((x) => x instanceof Node));
   }
 
@@ -93,10 +128,10 @@ export class NewBatch extends HTMLElement {
     area.focus();
   }
 
-  /** @returns {{ table: { questions: Question[], model?: string, rows?: number, sheet?: string } }} */
+  /** @returns {{ table: { questions: Question[], model?: string } & ReadOptions }} */
   #spec() {
     const questions = [...this.#questions.children].map((row) => ({ column: /** @type {HTMLInputElement} */ (row.querySelector('input')).value.trim(), question: /** @type {HTMLTextAreaElement} */ (row.querySelector('textarea')).value }));
-    return { table: { questions, model: this.#model.value || undefined, sheet: this.#sheet || undefined } };
+    return { table: { questions, model: this.#model.value || undefined, ...this.#read } };
   }
 
   #complete() {
