@@ -70,6 +70,7 @@ func newTable(app *cli.App) *cobra.Command {
 // questions fills in what is asked.
 func (f *tableFlags) questions() error {
 	f.job.Options.Flags = true
+	f.job.Options.PagesMax = 4 << 30 // The command does not share its memory with other users.
 	f.job.Key = func(_ int, field string) string {
 		if field == "question" {
 			return "--ask"

@@ -29,6 +29,9 @@ func (s *Source) CheckOutput(o Output) error {
 			len(l.names), ColumnsMax).
 			WithRemedy("remove the columns that the questions do not need")
 	}
+	if err := s.checkOutsideFolder(o.Name); err != nil {
+		return err
+	}
 	if check := outputChecks[o.Format]; check != nil {
 		return whole(func() error { return check(s, o, l) })
 	}

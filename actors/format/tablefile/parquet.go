@@ -1,171 +1,116 @@
 package tablefile
 
 import (
-	"encoding/base64"
+	"cmp"
 	"errors"
 	"io"
-	"math/big"
-	"strconv"
-	"strings"
-	"time"
-	"unicode/utf8"
+	"os"
+	"path/filepath"
 
-	"github.com/parquet-go/parquet-go"
-	"github.com/parquet-go/parquet-go/compress/zstd"
-	"github.com/parquet-go/parquet-go/format"
-
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/parquetfile"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// rowGroup is how many rows are in memory until they are written.
-const rowGroup = 50_000
+// pagesMax is the default of Options.PagesMax.
+const pagesMax = 384 << 20
 
 type parquetReader struct {
-	f     File
-	r     *parquet.GenericReader[any]
+	rows  *parquetfile.Reader
+	file  File // nil for a folder
 	names []string
-	parts []part
-	rows  []parquet.Row
-	at    int
-	err   error
 }
 
-// part is a top-level field, with its leaf columns.
-type part struct {
-	field     parquet.Field
-	from, end int
+// blankCells is the Row.raw of a Parquet row that has empty texts. See parquetfile.Row.
+type blankCells []int
+
+func (o Options) parquetLimits() parquetfile.Limits {
+	return parquetfile.Limits{Columns: ColumnsMax, RowBytes: RowBytesMax, PagesBytes: cmp.Or(o.PagesMax, pagesMax)}
 }
 
-func partsOf(schema *parquet.Schema) (all []part) {
-	at := 0
-	for _, f := range schema.Fields() {
-		n := leaves(f)
-		all = append(all, part{f, at, at + n})
-		at += n
+func (s *Source) readParquet(name string, o Options) error {
+	if err := o.checkNoHeaderOptions("Parquet"); err != nil {
+		return err
 	}
-	return all
+	size, err := s.file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	rows, err := parquetfile.Open(s.file, size, name, o.parquetLimits(), s.Note)
+	if err != nil {
+		return err
+	}
+	return s.setParquet(rows)
 }
 
-func leaves(n parquet.Node) int {
-	if n.Leaf() {
-		return 1
+// openFolder opens a folder of Parquet parts as one table.
+func openFolder(dir string, o Options) (*Source, error) {
+	if err := cmp.Or(o.Check(), o.checkNoHeaderOptions("Parquet")); err != nil {
+		return nil, err
 	}
-	all := 0
-	for _, f := range n.Fields() {
-		all += leaves(f)
+	s := &Source{dir: o.Dir, folder: dir}
+	rows, err := parquetfile.OpenFolder(dir, o.parquetLimits(), s.Note)
+	if err == nil {
+		err = s.setParquet(rows)
 	}
-	return all
-}
-
-func readParquet(f File) (Reader, error) {
-	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
 		return nil, err
 	}
-	file, err := parquet.OpenFile(f, size)
+	return s, nil
+}
+
+func (s *Source) setParquet(rows *parquetfile.Reader) error {
+	names, err := s.nameColumns(rows.Columns(), 0)
 	if err != nil {
-		return nil, err
+		return errors.Join(err, rows.Close())
 	}
-	p := &parquetReader{f: f, r: parquet.NewGenericReader[any](file, file.Schema()), parts: partsOf(file.Schema())}
-	for _, x := range p.parts {
-		p.names = append(p.names, x.field.Name())
-	}
-	return p, nil
+	s.Format, s.Reader = Parquet, &parquetReader{rows: rows, file: s.file, names: names}
+	return nil
 }
 
 func (p *parquetReader) Columns() []string { return p.names }
 
 func (p *parquetReader) Next() (Row, error) {
-	if p.at == len(p.rows) {
-		if p.err != nil {
-			return Row{}, p.err
-		}
-		p.rows, p.at = make([]parquet.Row, 64), 0
-		n, err := p.r.ReadRows(p.rows)
-		p.rows, p.err = p.rows[:n], err
-		if n == 0 && err == nil {
-			p.err = io.EOF
-		}
-		return p.Next()
+	r, err := p.rows.Next()
+	row := Row{Cells: r.Cells}
+	if r.Blank != nil {
+		row.raw = blankCells(r.Blank)
 	}
-	raw := p.rows[p.at].Clone() // the next rows are read into the same memory
-	p.at++
-	cells := make([]string, len(p.parts))
-	for i, x := range p.parts {
-		var texts []string
-		for _, v := range raw {
-			if v.Column() >= x.from && v.Column() < x.end && !v.IsNull() {
-				texts = append(texts, textOf(v, x.field))
-			}
-		}
-		cells[i] = strings.Join(texts, ", ")
-	}
-	return Row{Cells: cells, raw: raw}, nil
+	return row, err
 }
 
-func (p *parquetReader) Close() error { return errors.Join(p.r.Close(), p.f.Close()) }
+func (p *parquetReader) Close() error {
+	if p.file == nil {
+		return p.rows.Close()
+	}
+	return errors.Join(p.rows.Close(), p.file.Close())
+}
 
-// textOf is a value as a person writes it.
-func textOf(v parquet.Value, field parquet.Field) string {
-	if field.Leaf() {
-		if l := field.Type().LogicalType(); l != nil {
-			switch t := l.Value.(type) {
-			case *format.TimestampType:
-				return time.Unix(0, v.Int64()*int64(t.Unit.Value.Duration())).UTC().Format(time.RFC3339Nano)
-			case *format.DateType:
-				return time.Unix(int64(v.Int32())*86400, 0).UTC().Format(time.DateOnly)
-			case *format.DecimalType:
-				return decimal(v, int(t.Scale))
-			}
+// checkOutsideFolder refuses an output in the folder that is read. It would replace a part, or
+// become one for the next reader.
+func (s *Source) checkOutsideFolder(name string) error {
+	if s.folder == "" || name == "" {
+		return nil
+	}
+	folder, err := os.Stat(s.folder)
+	if err != nil {
+		return err
+	}
+	at, err := filepath.Abs(name)
+	if err != nil {
+		return err
+	}
+	if parent, err := filepath.EvalSymlinks(filepath.Dir(at)); err == nil {
+		at = filepath.Join(parent, filepath.Base(at))
+	}
+	for ; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if info, err := os.Stat(at); err == nil && os.SameFile(info, folder) {
+			return fault.New(fault.Invalid, "sheet.write", name, "would change the folder of parts that is read").
+				WithRemedy("write one file outside %s", s.folder)
 		}
 	}
-	switch v.Kind() {
-	case parquet.ByteArray, parquet.FixedLenByteArray:
-		if b := v.ByteArray(); !utf8.Valid(b) {
-			return base64.StdEncoding.EncodeToString(b)
-		}
-		return string(v.ByteArray())
-	case parquet.Double:
-		return strconv.FormatFloat(v.Double(), 'f', -1, 64)
-	case parquet.Float:
-		return strconv.FormatFloat(float64(v.Float()), 'f', -1, 32)
-	}
-	return v.String()
+	return nil
 }
 
-func decimal(v parquet.Value, scale int) string {
-	n := new(big.Int)
-	switch v.Kind() {
-	case parquet.Int32:
-		n.SetInt64(int64(v.Int32()))
-	case parquet.Int64:
-		n.SetInt64(v.Int64())
-	default: // two's complement, the highest byte first
-		b := v.ByteArray()
-		n.SetBytes(b)
-		if len(b) > 0 && b[0] >= 0x80 {
-			n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
-		}
-	}
-	return new(big.Rat).SetFrac(n, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)).FloatString(scale)
-}
-
-// ordered is a group whose fields are in an order of their own. parquet.Group sorts them by name.
-type ordered struct {
-	parquet.Group
-	fields []parquet.Field
-}
-
-func (o ordered) Fields() []parquet.Field { return o.fields }
-
-type parquetWriter struct {
-	w    *parquet.GenericWriter[any]
-	l    layout
-	from []part // of each column; the zero value: it is a text
-	rows int
-}
-
-// checkParquetOutput is the part of CheckOutput for Parquet.
 func checkParquetOutput(_ *Source, o Output, l layout) error {
 	seen := make(map[string]bool, len(l.names))
 	for _, name := range l.names {
@@ -178,58 +123,33 @@ func checkParquetOutput(_ *Source, o Output, l layout) error {
 	return nil
 }
 
+type parquetWriter struct {
+	*parquetfile.Writer
+	l layout
+}
+
 func newParquet(w io.Writer, s *Source, l layout) (Writer, error) {
 	if err := checkParquetOutput(s, Output{}, l); err != nil {
 		return nil, err
 	}
-	p := &parquetWriter{l: l, from: make([]part, len(l.names))}
+	var source *parquetfile.Reader
+	columns := make([]parquetfile.Column, len(l.names))
 	if in, ok := s.Reader.(*parquetReader); ok {
-		copy(p.from, in.parts)
+		source = in.rows
+		if len(columns) < len(in.names) {
+			return nil, fault.New(fault.Conflict, "sheet.write", "", "the table changed while it was read").WithRemedy("start again")
+		}
+	}
+	for i, name := range l.names {
+		columns[i] = parquetfile.Column{Name: name, Keep: source != nil}
 	}
 	for _, at := range l.places {
-		p.from[at] = part{}
+		columns[at].Keep = false
 	}
-	o := ordered{Group: parquet.Group{}}
-	for i, name := range l.names {
-		f := p.from[i].field
-		if f == nil {
-			f = parquet.Group{name: parquet.Optional(parquet.String())}.Fields()[0]
-		}
-		o.Group[name], o.fields = f, append(o.fields, f)
-	}
-	p.w = parquet.NewGenericWriter[any](w, parquet.NewSchema("table", o), parquet.Compression(&zstd.Codec{}), parquet.CreatedBy("autoglm", "", ""))
-	return p, nil
+	return &parquetWriter{parquetfile.NewWriter(w, source, columns, s.dir), l}, nil
 }
 
 func (p *parquetWriter) Write(row Row, values []string) error {
-	cells := p.l.cells(row, values)
-	raw, _ := row.raw.(parquet.Row)
-	var out parquet.Row
-	column := 0
-	for i, x := range p.from {
-		if x.field == nil {
-			v := parquet.NullValue().Level(0, 0, column)
-			if cells[i] != "" {
-				v = parquet.ByteArrayValue([]byte(strings.ToValidUTF8(cells[i], "\uFFFD"))).Level(0, 1, column)
-			}
-			out = append(out, v)
-			column++
-			continue
-		}
-		for _, v := range raw {
-			if v.Column() >= x.from && v.Column() < x.end {
-				out = append(out, v.Level(v.RepetitionLevel(), v.DefinitionLevel(), column+v.Column()-x.from))
-			}
-		}
-		column += x.end - x.from
-	}
-	if _, err := p.w.WriteRows([]parquet.Row{out}); err != nil {
-		return err
-	}
-	if p.rows++; p.rows%rowGroup == 0 {
-		return p.w.Flush()
-	}
-	return nil
+	blank, _ := row.raw.(blankCells)
+	return p.Writer.Write(parquetfile.Row{Cells: p.l.cells(row, values), Blank: blank})
 }
-
-func (p *parquetWriter) Close() error { return p.w.Close() }

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/parquetfile"
 	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -70,6 +71,7 @@ type Options struct {
 	DetectMax   int64 // bytes of a text that are searched for characters beyond ASCII, which tell its charset; 0: all
 	PackedMax   int64 // bytes of a workbook
 	UnpackedMax int64 // bytes of the files in a workbook; with one of both 0, a workbook has no limits
+	PagesMax    int64 // bytes of the Parquet pages that are in memory at once; 0: pagesMax
 
 	Load func() error // is called before a workbook is loaded into memory; may be nil
 	Dir  string       // for temporary files; "": that of the system
@@ -132,6 +134,7 @@ type Source struct {
 	noted       map[string][]string
 	file        File
 	dir         string
+	folder      string // of Parquet parts, if the table is one
 	separator   byte
 	compression *compression // of a text; nil: none
 	rows        int          // that Next has returned
@@ -139,8 +142,11 @@ type Source struct {
 
 const headMax = 64 << 10 // bytes that tell a file's format
 
-// Open opens the table in a file, which must not change while it is read.
+// Open opens the table in a file or in a folder of Parquet parts. Neither must change meanwhile.
 func Open(path string, o Options) (*Source, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return openFolder(path, o)
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fault.New(fault.Invalid, "sheet.open", path, "cannot be opened: %w", errors.Unwrap(err)).WithRemedy("check the name of the file")
@@ -179,14 +185,11 @@ func open(f File, path string, o Options) (*Source, error) {
 	switch {
 	case s.compression != nil:
 		err = s.readText(o)
-	case packed.Name == "a Parquet file" && (o.HeaderRow > 0 || o.NoHeader):
-		err = o.checkNoHeaderOptions("Parquet")
 	case strings.HasPrefix(packed.Name, "an Excel workbook"), packed.Name == "a zip archive" && isWorkbook(f):
 		s.Format = XLSX
 		err = s.readWorkbook(path, o)
-	case packed.Name == "a Parquet file":
-		s.Format = Parquet
-		s.Reader, err = readParquet(f)
+	case parquetfile.Detect(head[:n]):
+		err = s.readParquet(path, o)
 	case packed.Sheet:
 		err = refuseSpreadsheet(f, path, packed.Name)
 	case packed.Unpack != "":

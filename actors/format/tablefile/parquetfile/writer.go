@@ -1,0 +1,270 @@
+package parquetfile
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Column is a column of an output.
+type Column struct {
+	Name string
+	Keep bool // It is the column of the source at the same position. Otherwise it is a text.
+}
+
+// groupBytesMax ends a row group of a table that has no Parquet source, in bytes of text.
+const groupBytesMax = 16 << 20
+
+// Writer writes a Parquet file. With a source, the output has the row groups of the source, and
+// the chunks of the columns that are kept are copied without decoding them.
+type Writer struct {
+	buffered *bufio.Writer
+	out      output
+	spool    spool
+	source   *table // may be nil
+	columns  []outputColumn
+	edit     edit
+
+	cursor groupCursor
+	group  *group // of the source, that has the next row
+	rows   int64  // in the open row group
+	bytes  int    // of their text
+	groups list   // that are complete
+	value  []byte
+	err    error
+}
+
+// outputColumn has either a field of the source or a writer.
+type outputColumn struct {
+	kept   *node
+	writer *chunkWriter
+}
+
+// NewWriter returns a writer to w. source may be nil. Otherwise columns must begin with one Column
+// for each of the source, and Write must get the rows of the source in order, from the first one.
+// dir is for temporary files.
+func NewWriter(w io.Writer, source *Reader, columns []Column, dir string) *Writer {
+	p := &Writer{buffered: bufio.NewWriter(w), spool: spool{dir: dir, memoryMax: spoolBytesMax}}
+	p.out.w = p.buffered
+	var names []string
+	if source != nil {
+		p.source, p.cursor, names = source.table, groupCursor{table: source.table}, source.Columns()
+		p.edit.fields = len(p.source.fields())
+	}
+	root := &node{}
+	for i, c := range columns {
+		if c.Keep && i < p.edit.fields {
+			p.columns = append(p.columns, outputColumn{kept: p.source.fields()[i]})
+			continue
+		}
+		leaf := &node{name: c.Name, parent: root, repetition: optional, def: 1, physical: typeByteArray}
+		if c.Keep && i < len(names) {
+			if leaf.name = names[i]; p.source.partitions[i-p.edit.fields].integer {
+				leaf.physical = typeInt64
+			}
+		}
+		leaf.name = strings.ToValidUTF8(leaf.name, "\uFFFD")
+		p.columns = append(p.columns, outputColumn{writer: p.newChunkWriter(leaf, len(columns))})
+		p.edit.changes = append(p.edit.changes, change{position: i, name: leaf.name, integer: leaf.physical == typeInt64})
+	}
+	p.err = p.out.write([]byte(magic))
+	return p
+}
+
+func (w *Writer) newChunkWriter(leaf *node, writers int) *chunkWriter {
+	return &chunkWriter{leaf: leaf, codec: codecZstd, spool: &w.spool, pageBytes: min(pageBytesMax, pageBytesTotal/writers)}
+}
+
+// Write writes a row, which has a cell for each column. The cells of kept fields are not used.
+func (w *Writer) Write(row Row) error {
+	if w.err == nil {
+		w.err = w.write(row)
+	}
+	return w.err
+}
+
+func (w *Writer) write(row Row) (err error) {
+	if w.source != nil && w.group == nil {
+		if w.group, err = w.cursor.next(); errors.Is(err, io.EOF) {
+			return refused("do not change it until the command has ended", "the table changed while it was read")
+		} else if err != nil {
+			return err
+		}
+	}
+	for _, c := range w.edit.changes {
+		cell, def := row.Cells[c.position], 1
+		_, blank := slices.BinarySearch(row.Blank, c.position)
+		switch {
+		case cell == "" && !blank:
+			def = 0
+		case c.integer:
+			n, err := strconv.ParseInt(cell, 10, 64)
+			if err != nil {
+				return err
+			}
+			w.value = binary.LittleEndian.AppendUint64(w.value[:0], uint64(n))
+		default:
+			w.value = append(w.value[:0], strings.ToValidUTF8(cell, "\uFFFD")...)
+		}
+		if err := w.columns[c.position].writer.add(0, def, w.value); err != nil {
+			return err
+		}
+		w.bytes += len(cell) + 4
+	}
+	if w.rows++; w.group != nil && w.rows == w.group.rows || w.group == nil && w.bytes >= groupBytesMax {
+		return w.endGroup()
+	}
+	return nil
+}
+
+// Close completes the file, which may have fewer rows than the source.
+func (w *Writer) Close() error {
+	if w.err == nil && w.rows > 0 {
+		w.err = w.endGroup()
+	}
+	if w.err == nil {
+		footer := w.footer().encode().raw
+		w.err = w.out.write(append(binary.LittleEndian.AppendUint32(footer, uint32(len(footer))), magic...))
+	}
+	if w.err == nil {
+		w.err = w.buffered.Flush()
+	}
+	return cmp.Or(w.err, errors.Join(w.cursor.close(), w.spool.close()))
+}
+
+func (w *Writer) endGroup() error {
+	var chunks list
+	start, size := w.out.offset, int64(0)
+	add := func(metadata record, err error) error {
+		size += metadata.get(columnBytes).int()
+		chunks.push(record{{chunkOffset, i64(0)}, {chunkMetadata, metadata.encode()}}.encode())
+		return err
+	}
+	for _, c := range w.columns {
+		if c.kept == nil {
+			if err := add(c.writer.finish(&w.out)); err != nil {
+				return err
+			}
+			continue
+		}
+		keep := w.copyChunk
+		if w.rows < w.group.rows {
+			keep = w.copyRows
+		}
+		for _, leaf := range w.source.first.schema.leaves[c.kept.firstLeaf:c.kept.endLeaf] {
+			if err := add(keep(leaf)); err != nil {
+				return named(err, w.group.part.name)
+			}
+		}
+	}
+	var stored record
+	if w.group != nil {
+		// Sorting columns are positions of leaves, so they are valid only if no leaf has changed.
+		if stored = w.group.record; w.group.moved || len(w.edit.changes) > 0 && w.edit.changes[0].position < w.edit.fields {
+			stored = stored.with(field{id: groupSorting})
+		}
+	}
+	w.groups.push(stored.with(field{groupChunks, chunks.encode()}, field{groupBytes, i64(size)}, field{groupRows, i64(w.rows)},
+		field{groupOffset, i64(start)}, field{groupCompressedBytes, i64(w.out.offset - start)}, field{id: groupOrdinal}).encode())
+	w.edit.rows += w.rows
+	w.group, w.rows, w.bytes = nil, 0, 0
+	w.spool.reset()
+	return nil
+}
+
+// copyChunk copies the pages of a leaf and returns their ColumnMetaData. The offsets and the size
+// come from the page headers, because some writers declare wrong ones.
+func (w *Writer) copyChunk(leaf *node) (record, error) {
+	pages := newPageReader(w.group.file, w.group.chunks[leaf.firstLeaf], leaf)
+	var dictionary, data value
+	for pages.left > 0 {
+		p, err := pages.next()
+		if err != nil {
+			return nil, err
+		}
+		if offset := w.out.offset + p.start - pages.start; p.kind == dictionaryPage {
+			dictionary = i64(offset)
+		} else if !data.present() {
+			data = i64(offset)
+		}
+	}
+	size := pages.at - pages.start
+	metadata := pages.metadata.with(field{columnPath, pathOf(leaf)}, field{columnCompressedBytes, i64(size)},
+		field{columnDataOffset, data}, field{columnDictionaryOffset, dictionary},
+		field{id: columnIndexOffset}, field{id: columnBloomOffset}, field{id: columnBloomBytes})
+	return metadata, w.out.copyFrom(w.group.file.read, extent{pages.start, size})
+}
+
+// copyRows encodes the first rows of a leaf again, for an output that ends inside a row group.
+func (w *Writer) copyRows(leaf *node) (record, error) {
+	from, to := w.group.column(leaf, &pageMemory{limit: w.source.limits.PagesBytes}), w.newChunkWriter(leaf, 1)
+	to.codec = from.pages.metadata.get(columnCodec).int() // Some readers need one codec for a column.
+	for rows := int64(0); ; {
+		if err := from.peek(); err != nil {
+			return nil, err
+		}
+		if from.rep <= 0 {
+			if rows == w.rows {
+				return to.finish(&w.out)
+			}
+			rows++
+		}
+		if from.rep == endOfChunk {
+			return nil, from.pages.damaged("fewer values than the table has rows")
+		}
+		v, err := from.consume()
+		if err == nil {
+			err = to.add(from.rep, from.def, v)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// footer returns the FileMetaData. It keeps the name of the source's writer, by which readers know
+// the faults that the copied chunks and statistics may have.
+func (w *Writer) footer() record {
+	footer, root := record{{fileVersion, i32(1)}, {fileCreatedBy, text("autoglm")}}, record{{elementName, text("table")}}
+	var stored *schema
+	var storedOrders []value
+	if w.source != nil {
+		footer, stored = w.source.first.footer, w.source.first.schema
+		root = stored.elements[0].record()
+		if orders := footer.get(fileColumnOrders); orders.list().size == len(stored.leaves) && orders.list().kind == kindStruct {
+			storedOrders = slices.Collect(orders.items())
+		}
+	}
+	empty := record{}.encode()
+	var elements, orders list
+	elements.push(root.with(field{elementChildren, i32(len(w.columns))}).encode())
+	for _, c := range w.columns {
+		if c.kept == nil {
+			leaf := c.writer.leaf
+			e := record{{elementType, i32(leaf.physical)}, {elementRepetition, i32(optional)}, {elementName, text(leaf.name)}}
+			if leaf.physical == typeByteArray {
+				e = append(e, field{elementConverted, i32(convertedUTF8)}, field{elementLogical, record{{logicalString, empty}}.encode()})
+			}
+			elements.push(e.encode())
+			orders.push(record{{orderByType, empty}}.encode())
+			continue
+		}
+		for _, e := range stored.elements[c.kept.firstElement:c.kept.endElement] {
+			elements.push(e)
+		}
+		for leaf := c.kept.firstLeaf; leaf < c.kept.endLeaf && storedOrders != nil; leaf++ {
+			orders.push(storedOrders[leaf])
+		}
+	}
+	ordersField := field{id: fileColumnOrders}
+	if storedOrders != nil {
+		ordersField.value = orders.encode()
+	}
+	return footer.with(field{fileSchema, elements.encode()}, field{fileRows, i64(w.edit.rows)}, field{fileGroups, w.groups.encode()},
+		field{fileKeyValues, w.edit.keyValues(footer.get(fileKeyValues))}, ordersField)
+}
