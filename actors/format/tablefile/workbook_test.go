@@ -345,6 +345,17 @@ func TestWorkbookIsEdited(t *testing.T) {
 	}
 }
 
+func TestWorkbookKeepsColumnsThatTheCallerDoesNotList(t *testing.T) {
+	s, err := openBook(bookOf(sheetXML("a|1,note", "")).pack(t), Options{})
+	require.NoError(t, err)
+	var out bytes.Buffer
+	w, err := Create(&out, XLSX, s, []string{"a"}, []Added{{Name: "q"}}, WriterOptions{})
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(w.Write(bookRows(t, s)[0], []string{"note"}), w.Close()))
+	table, _ := bookText(t, out.Bytes(), Options{HeaderRow: 1})
+	require.Equal(t, "a,column_2,q|1,note,note", table)
+}
+
 func TestReplacingACellKeepsTheFormulasThatItShares(t *testing.T) {
 	const follower = `><f t="shared" si="0"/><v>2</v>`
 	const leader = `><f t="shared" si="0" ref="B2:C4">A2&amp;$A$1</f><v>2</v>`

@@ -18,7 +18,7 @@ func checkWorkbookOutput(s *Source, o Output, l layout) error {
 			at+1, xlsx.TextMax).WithRemedy("shorten it, or write CSV, JSON Lines or Parquet")
 	}
 	if w, ok := s.Reader.(*workbook); ok {
-		_, err := w.plan(s, o.Name, l)
+		_, err := w.plan(s, o.Name, layoutOf(w.names, l.added))
 		return err
 	}
 	if c := s.longCell; c.row > 0 {
@@ -66,7 +66,11 @@ type workbookEditor struct {
 }
 
 func editWorkbook(out io.Writer, s *Source, name string, l layout) (Writer, error) {
-	plan, err := s.Reader.(*workbook).plan(s, name, l)
+	w := s.Reader.(*workbook)
+	// A batch of an earlier version can have stored fewer columns than the sheet has. A new column
+	// must not take the position of one of the others.
+	l = layoutOf(w.names, l.added)
+	plan, err := w.plan(s, name, l)
 	if err != nil {
 		return nil, err
 	}

@@ -86,7 +86,7 @@ func (p *Plan) planReplacing(replaced map[int]string) error {
 		}
 		return fault.New(fault.Invalid, opWrite, "", "the column %.100q cannot be replaced, because it has %s in %s",
 			replaced[left], what, a).
-			WithRemedy("give the answers a new column name")
+			WithRemedy("give the answers a new column name, or write CSV")
 	}
 	for _, m := range s.merges {
 		left := m.left + 1 // The first column of a range can change if the range has one row of data.
