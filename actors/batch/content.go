@@ -30,7 +30,7 @@ type Content struct {
 	close  func() error
 }
 
-// WriteAll writes all of it, as it goes; a workbook is in memory before.
+// WriteAll writes all of it, as it goes.
 func (c *Content) WriteAll(w io.Writer) error { return c.write(w) }
 
 // Notes returns what the user should know about the table and its format, as far as it is written.
@@ -86,11 +86,6 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 	}
 	x.t = t
 	format = cmp.Or(format, t.Format)
-	if format == tablefile.XLSX && t.Unpacked > bookChangeMax {
-		err := fault.New(fault.TooLarge, "bulk.content", "", "the workbook has %.0f MB when it is unpacked; the limit for workbooks that get new columns is %d MB", float64(t.Unpacked)/1e6, int(bookChangeMax/1e6)).
-			WithRemedy("get the answers as CSV or Parquet: format=csv")
-		return nil, errors.Join(err, t.Close(), x.close())
-	}
 	x.name = tablefile.Stem(in.Filename) + "." + t.Extension(format)
 	return &Content{Filename: x.name, Format: format, source: t.Source, close: func() error { return errors.Join(t.Close(), x.close()) },
 		write: func(w io.Writer) error {

@@ -114,11 +114,10 @@ func (t *Table) questions() (*columns.Questions, error) {
 	return q, err
 }
 
-// Limits of workbooks. To read one takes tens of megabytes and some seconds. To change one takes 22 times its unpacked size: it is in memory then.
+// Limits of workbooks. Reading or changing one takes the memory of its shared texts and of one row.
 const (
 	bookPackedMax   = 50e6  // bytes of a workbook
 	bookUnpackedMax = 200e6 // bytes of the files in it
-	bookChangeMax   = 30e6  // bytes of the files in one that is returned with the answers
 	booksMax        = 1     // open at once, on a node
 	booksWait       = 30 * time.Second
 )

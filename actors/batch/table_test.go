@@ -223,8 +223,7 @@ func TestATableIsForgottenWithItsBatch(t *testing.T) {
 	require.NoError(t, err, "the table is the client's")
 }
 
-// TestALargeWorkbookIsNotChanged: it can be read, and its answers are given in other formats.
-func TestALargeWorkbookIsNotChanged(t *testing.T) {
+func TestALargeWorkbookGetsItsAnswers(t *testing.T) {
 	p := newPlant(t, 100)
 	p.letGo()
 	book := excelize.NewFile()
@@ -246,8 +245,11 @@ func TestALargeWorkbookIsNotChanged(t *testing.T) {
 	id := p.create(padded.String(), ask("{City}"))
 	require.Equal(t, batch.Completed, p.final(id).Phase)
 	require.Equal(t, "City,n,c0\nRome,1,Rome\n", p.content(id, "csv"))
-	_, err = p.batches.Content(t.Context(), id, "")
-	require.Equal(t, fault.TooLarge, fault.KindOf(err))
-	require.Contains(t, fault.RemedyOf(err), "format=csv")
+	answered, err := excelize.OpenReader(strings.NewReader(p.content(id, "")))
+	require.NoError(t, err)
+	defer answered.Close()
+	rows, err := answered.GetRows("Sheet1")
+	require.NoError(t, err)
+	require.Equal(t, [][]string{{"City", "n", "c0"}, {"Rome", "1", "Rome"}}, rows)
 	require.Equal(t, "City,n,c0\nRome,1,Rome\n", p.content(id, "csv"), "the place of a workbook was given back")
 }

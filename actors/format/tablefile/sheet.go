@@ -126,7 +126,6 @@ type Source struct {
 	Format      string
 	Sheet       string   // of a workbook: the one that is read
 	Sheets      []string // of a workbook
-	Unpacked    int64    // bytes of the files in a workbook, where it has limits
 	Header      []string // the header row as written, if Columns come from one; see nameColumns
 	Notes       []string // for the user; reading and writing add to them; see Note
 	Hint        string   // the remedy if a column of Options.Wanted is missing, such as another sheet

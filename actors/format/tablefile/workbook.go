@@ -45,7 +45,6 @@ func (s *Source) readWorkbook(name string, o Options) error {
 	if err != nil {
 		return err
 	}
-	s.Unpacked = archive.Unpacked
 	if o.Load != nil {
 		if err := o.Load(); err != nil {
 			return err
@@ -62,21 +61,14 @@ func (s *Source) readWorkbook(name string, o Options) error {
 		return err
 	}
 	if o.HeaderRow == 0 && w.sheet.HeaderRow > w.sheet.FirstRow() {
-		s.Note("row %d is taken as the header, and the rows above it are not read as data: name another row with %s N",
-			w.sheet.HeaderRow, o.headerRowOption())
+		s.Note("row %d is taken as the header, and the rows above it are not read as data: to change that, use %s",
+			w.sheet.HeaderRow, o.headerOptions())
 	}
 	if w.names, err = s.nameColumns(w.sheet.Header, w.sheet.Width); err != nil {
 		return err
 	}
 	s.Reader, s.Hint = w, w.hint(s.Sheet, o)
 	return nil
-}
-
-func (o Options) headerRowOption() string {
-	if o.Flags {
-		return o.option("header-row")
-	}
-	return o.option("header_row")
 }
 
 // chooseSheet opens the sheet that the options name, or else the first visible one with any text.
@@ -145,7 +137,7 @@ func (w *workbook) otherSheets(except string) string {
 	return strings.Join(names, ", ")
 }
 
-// hint names another sheet that has all wanted columns, if the sheet that is read lacks one.
+// hint returns the remedy if the sheet lacks a wanted column: another sheet, or another header.
 func (w *workbook) hint(current string, o Options) string {
 	hasAll := func(columns []string) bool {
 		var index Index
@@ -160,7 +152,7 @@ func (w *workbook) hint(current string, o Options) string {
 			return fmt.Sprintf("the sheet %.100q has that column: use %s %.100q", info.Name, o.option("sheet"), info.Name)
 		}
 	}
-	return ""
+	return "if the names are in another row or missing, use " + o.headerOptions()
 }
 
 // Columns implements Reader.

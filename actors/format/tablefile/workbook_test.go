@@ -225,7 +225,10 @@ func TestWorkbookIsRead(t *testing.T) {
 
 func TestWorkbookNamesTheSheetWithAColumn(t *testing.T) {
 	data := bookOf(sheetXML("a|1", ""), sheetXML("b|1", ""), sheetXML("title||b,c|1,2", "")).pack(t)
-	for wanted, hint := range map[string]string{"a": "", "z": "", "C": `the sheet "S3" has that column: use --sheet "S3"`} {
+	for wanted, hint := range map[string]string{
+		"a": "", "C": `the sheet "S3" has that column: use --sheet "S3"`,
+		"z": "if the names are in another row or missing, use --header-row N or --no-header",
+	} {
 		s, err := openBook(data, Options{Wanted: []string{wanted}})
 		require.NoError(t, err)
 		assert.Equal(t, hint, s.Hint)
@@ -346,7 +349,7 @@ func TestWorkbookIsEdited(t *testing.T) {
 }
 
 func TestWorkbookKeepsColumnsThatTheCallerDoesNotList(t *testing.T) {
-	s, err := openBook(bookOf(sheetXML("a|1,note", "")).pack(t), Options{})
+	s, err := openBook(bookOf(sheetXML("a|1,note", "")).pack(t), Options{HeaderRow: 1})
 	require.NoError(t, err)
 	var out bytes.Buffer
 	w, err := Create(&out, XLSX, s, []string{"a"}, []Added{{Name: "q"}}, WriterOptions{})
@@ -395,7 +398,10 @@ func TestWorkbookFitsItsExtension(t *testing.T) {
 func TestWorkbookOutputIsRefusedInAdvance(t *testing.T) {
 	macros := bookOf(sheetXML("a|1", "")).with("xl/vbaProject.bin", "", "x").
 		with(linksPart, "</Rel", linkXML("v", "vbaProject", "vbaProject.bin")+"</Rel")
+	damaged := bookOf(sheetXML("a|1", "")).with("A.png", "", "x").with("B.png", "", "x").pack(t)
+	damaged[bytes.Index(damaged[1:], []byte("PK\x03\x04"))+1] = 0
 	for want, data := range map[string][]byte{
+		"damaged: B.png":            damaged,
 		"extension .xlsm":           macros.pack(t),
 		"merged cells in B2:B3":     bookOf(sheetXML("a,q|1,2|3", mergesXML("B2:B3"))).pack(t),
 		"merged cells in A2:B2":     bookOf(sheetXML("a,q|1", mergesXML("A2:B2"))).pack(t),

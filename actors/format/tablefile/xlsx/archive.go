@@ -37,8 +37,6 @@ const expansionMax = 10
 
 // Archive is the zip archive of a workbook.
 type Archive struct {
-	Unpacked int64 // bytes of all parts
-
 	name   string // of the file, for errors
 	limits Limits
 	zip    *zip.Reader
@@ -62,8 +60,9 @@ func OpenArchive(r io.ReaderAt, size int64, name string, limits Limits) (*Archiv
 		return nil, a.damaged("its zip archive is incomplete or invalid: %w", err)
 	}
 	in.left = math.MaxInt64
+	var unpacked int64
 	for _, f := range a.zip.File {
-		if limits.Unpacked > 0 && f.UncompressedSize64 > uint64(limits.Unpacked-a.Unpacked) {
+		if limits.Unpacked > 0 && f.UncompressedSize64 > uint64(limits.Unpacked-unpacked) {
 			return nil, a.tooLarge("the workbook has more than %d MB when it is unpacked, which is the limit for workbooks",
 				limits.Unpacked/1e6)
 		}
@@ -71,7 +70,7 @@ func OpenArchive(r io.ReaderAt, size int64, name string, limits Limits) (*Archiv
 			return nil, a.damaged("its parts are larger than the file")
 		}
 		size -= int64(f.CompressedSize64)
-		a.Unpacked += int64(f.UncompressedSize64)
+		unpacked += int64(f.UncompressedSize64)
 		a.parts[partKey(f.Name)] = f
 	}
 	return a, nil

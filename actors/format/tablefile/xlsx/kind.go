@@ -35,9 +35,12 @@ func kindOfName(name string) (kind, bool) {
 // Extension returns the extension that fits the workbook, such as "xlsm".
 func (b *Book) Extension() string {
 	for _, k := range kinds {
-		if strings.EqualFold(k.contentType, b.contentType) {
+		if strings.EqualFold(k.contentType, b.contentType) && (k.macros || !b.macros) {
 			return k.extension
 		}
+	}
+	if b.macros {
+		return "xlsm"
 	}
 	return kinds[0].extension
 }

@@ -38,6 +38,11 @@ func (s *Sheet) Plan(name string, columns []Column, note Notef) (*Plan, error) {
 	if p.contentType, err = s.book.contentTypeFor(name); err != nil {
 		return nil, err
 	}
+	for _, part := range s.book.zip.File { // Reading has not touched the parts that are only copied.
+		if _, err := part.DataOffset(); err != nil {
+			return nil, s.book.partError(part, err)
+		}
+	}
 	var names []string
 	replaced := map[int]string{}
 	for _, c := range columns {

@@ -283,7 +283,7 @@ func nextAttribute(tag []byte, from int) attribute {
 	for quote < len(tag) && tag[quote] <= ' ' {
 		quote++
 	}
-	if quote >= len(tag) {
+	if quote >= len(tag) || tag[quote] != '"' && tag[quote] != '\'' {
 		return attribute{}
 	}
 	n := bytes.IndexByte(tag[quote+1:], tag[quote])
