@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -80,7 +79,7 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 			return nil, err
 		}
 	}
-	t, in, err := x.open()
+	t, in, err := x.open(format)
 	if err != nil {
 		return nil, errors.Join(err, x.close())
 	}
@@ -88,12 +87,7 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 	format = cmp.Or(format, t.Format)
 	x.name = tablefile.Stem(in.Filename) + "." + t.Extension(format)
 	return &Content{Filename: x.name, Format: format, source: t.Source, close: func() error { return errors.Join(t.Close(), x.close()) },
-		write: func(w io.Writer) error {
-			if t.books != nil {
-				return x.spool(w, format)
-			}
-			return t.cause(x.write(w, format))
-		}}, nil
+		write: func(w io.Writer) error { return t.cause(x.write(w, format)) }}, nil
 }
 
 // answered reads a table with its answers.
@@ -113,9 +107,9 @@ type answered struct {
 }
 
 // open opens the table, and makes sure that x.head has its columns.
-func (x *answered) open() (*openTable, file.Info, error) {
+func (x *answered) open(format string) (*openTable, file.Info, error) {
 	open := func() (*openTable, file.Info, error) {
-		return x.b.o.openTable(x.ctx, x.s.Header.Input(), x.s.Header.Table.options(x.q), booksWait)
+		return x.b.o.openTable(x.ctx, x.s.Header.Input(), x.s.Header.Table.options(x.q), purpose{format: format})
 	}
 	t, in, err := open()
 	switch {
@@ -184,27 +178,6 @@ func (x *answered) close() error {
 	return x.cells.file.Close()
 }
 
-// spool writes to a temporary file first, so that the place of a workbook does not wait for a slow client.
-func (x *answered) spool(w io.Writer, format string) error {
-	f, err := os.CreateTemp(x.b.o.Dir, "content-*")
-	if err != nil {
-		return noSpace(x.b.o.Dir, err)
-	}
-	defer func() {
-		_ = f.Close()
-		_ = os.Remove(f.Name())
-	}()
-	err = x.t.cause(x.write(f, format))
-	x.t.leave()
-	if err == nil {
-		_, err = f.Seek(0, io.SeekStart)
-	}
-	if err == nil {
-		_, err = io.Copy(w, f)
-	}
-	return err
-}
-
 func (x *answered) write(w io.Writer, format string) error {
 	columns := x.head.Columns
 	mark := false
@@ -265,7 +238,7 @@ func (x *answered) write(w io.Writer, format string) error {
 	if err != nil {
 		stop.stopped = true // Close releases what the writer holds, but must not complete the file.
 	}
-	return errors.Join(err, out.Close())
+	return cmp.Or(err, out.Close())
 }
 
 // stoppable drops what is written after a failure, so that a client gets the error if it has got

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
 	"github.com/open-autoglm/autoglm/actors/file"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/isolated"
 	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cluster"
@@ -68,8 +70,10 @@ type Options struct {
 
 	Tables func(*Table) error // refuses a table while not all nodes know its fields; nil: they do
 
-	books chan struct{} // full: as many workbooks are in memory as may be
-	tuned *atomic.Pointer[tuning]
+	children *children     // processes that read tables
+	suspect  chan struct{} // full while a batch is expanded that has ended a process before
+	process  string        // identifies this process in State.Expanders
+	tuned    *atomic.Pointer[tuning]
 }
 
 // Batches drives the batches whose shards this node owns, and is how clients reach all of them. It is safe for many goroutines.
@@ -95,7 +99,7 @@ func (b *Batches) Tune(hooks []string, window, driversMax int) {
 
 // New makes the batches of a node.
 func New(o Options) *Batches {
-	o.books = make(chan struct{}, booksMax)
+	o.children, o.suspect, o.process = &children{limits: isolated.DefaultLimits()}, make(chan struct{}, 1), rand.Text()
 	o.tuned = new(atomic.Pointer[tuning])
 	b := &Batches{o: o, telling: callback.NewPool(tellingMax, tellEach)}
 	b.jobs = driver.New(driver.Options{Kind: KindName, Log: o.Log, Work: func(ctx context.Context, j *driver.Job) error {

@@ -28,9 +28,6 @@ func (o *Options) dropTable(ctx context.Context, batch string) error {
 	return errors.Join(o.Files.DeleteInner(ctx, linesKey(batch)), o.Files.DeleteInner(ctx, cellsKey(batch)))
 }
 
-// expand makes lines of the batch's table.
-func (d *worker) expand(ctx context.Context, s State) error { return d.judged(ctx, s, d.expansion) }
-
 // expansion stores the lines and the cells of the table. All of it may be done again: the files are the same.
 func (d *worker) expansion(ctx context.Context, s State) (Fact, error) {
 	ctx = tenant.With(ctx, tenant.Of(d.ID))
@@ -50,7 +47,7 @@ func (d *worker) store(ctx context.Context, s State) (Fact, error) {
 	if err != nil {
 		return Fact{}, err
 	}
-	t, _, err := d.openTable(ctx, s.Header.InputFile, s.Header.Table.options(q), 0)
+	t, _, err := d.openTable(ctx, s.Header.InputFile, s.Header.Table.options(q), purpose{expansion: true})
 	if err != nil {
 		return Fact{}, err
 	}

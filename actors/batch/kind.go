@@ -3,6 +3,7 @@ package batch
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"time"
 
@@ -214,13 +215,18 @@ func commit(c *entity.Context[State, Fact], f Fact, done string) {
 // report commits what a driver found, if the driver is the one of this owner and has not said so before.
 func report(c *entity.Context[State, Fact], m Report) {
 	s := c.State()
-	if m.Epoch != c.Epoch() {
+	// A driver whose shard has moved still reports that it has stopped.
+	if stopped := m.Fact.Expander != nil && m.Fact.Expander.Step != stepBegan; m.Epoch != c.Epoch() && !stopped {
 		c.Refuse(fault.New(fault.Conflict, "bulk.report", c.ID(), "epoch %d is over, it is %d", m.Epoch, c.Epoch()))
 		return
 	}
 	f := m.Fact
 	f.At = c.Now()
 	_, ok := Next(s.Phase, f.Event)
+	if f.Expander != nil {
+		f.Priority = s.Priority
+		ok = s.Phase == Expanding && !slices.Equal(s.Expanders, f.Expander.apply(s.Expanders))
+	}
 	if f.Event == Progressed && ok {
 		if f.Progress == nil || m.From == nil {
 			c.Refuse(fault.New(fault.Invalid, "bulk.report", c.ID(), "a progress is missing"))

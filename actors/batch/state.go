@@ -75,6 +75,10 @@ type State struct {
 	Model    string         `json:"model,omitempty"`    // of all lines; "" when they name several
 	Errors   []Problem      `json:"errors,omitempty"`   // the first problemsMax
 
+	// Expanders are the processes that began to expand the table and did not report an end. All but
+	// the one that is at work have crashed.
+	Expanders []string `json:"expanders,omitempty"`
+
 	Progress
 	Rest  Rest   `json:"rest,omitzero"`
 	Hooks []Hook `json:"hooks,omitempty"`
@@ -104,6 +108,10 @@ type Fact struct {
 	Until    time.Time      `json:"until,omitzero"`     // HookLost: next try
 
 	Failure *task.Failure `json:"failure,omitempty"` // HookLost, HookGaveUp
+
+	// Expander comes with a Prioritized that changes no priority. Earlier versions would refuse a
+	// journal with a new event, but they ignore a new field.
+	Expander *Expander `json:"expander,omitempty"`
 }
 
 // Apply folds one fact into s. It is pure: recovery folds with the same Apply as the live actor. A fact that the lifecycle
@@ -137,7 +145,7 @@ func (s State) Apply(f Fact) (State, error) {
 	case Paused, Resumed:
 		s.Paused = f.Event == Paused
 	case Prioritized:
-		s.Priority = f.Priority
+		s.Priority, s.Expanders = f.Priority, f.Expander.apply(s.Expanders)
 	case CancelAsked:
 		s.CancelledAt, s.Errors = f.At, append(slices.Clip(s.Errors), f.Errors...)
 	case Drained:
@@ -164,6 +172,9 @@ func (s State) Apply(f Fact) (State, error) {
 		for _, u := range f.URLs {
 			s.Hooks = append(s.Hooks, Hook{URL: u, Next: f.At})
 		}
+	}
+	if next != Expanding {
+		s.Expanders = nil
 	}
 	s.Phase = next
 	return s, nil

@@ -1,17 +1,15 @@
 package batch
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
-	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -114,79 +112,6 @@ func (t *Table) questions() (*columns.Questions, error) {
 	return q, err
 }
 
-// Limits of workbooks. Reading or changing one takes the memory of its shared texts and of one row.
-const (
-	bookPackedMax   = 50e6  // bytes of a workbook
-	bookUnpackedMax = 200e6 // bytes of the files in it
-	booksMax        = 1     // open at once, on a node
-	booksWait       = 30 * time.Second
-)
-
-// openTable is a table in a stored file.
-type openTable struct {
-	*tablefile.Source
-	stored *file.Random
-	books  chan struct{} // nil: it is no workbook
-}
-
-// openTable opens a table. most bounds how long a workbook waits for the memory that others have; 0: as long as ctx.
-func (o *Options) openTable(ctx context.Context, id string, read tablefile.Options, most time.Duration) (*openTable, file.Info, error) {
-	r, in, err := o.Files.OpenRandom(ctx, id)
-	if err != nil {
-		return nil, in, err
-	}
-	t := &openTable{stored: r}
-	if in.Bytes == 0 {
-		return nil, in, fault.New(fault.Invalid, "bulk.table", in.Filename, "is empty").WithRemedy("upload a CSV, TSV, JSON Lines, XLSX or Parquet file")
-	}
-	read.Dir, read.PackedMax, read.UnpackedMax = o.Dir, bookPackedMax, bookUnpackedMax
-	read.Load = func() error {
-		var late <-chan time.Time
-		if most > 0 {
-			timer := time.NewTimer(most)
-			defer timer.Stop()
-			late = timer.C
-		}
-		select {
-		case o.books <- struct{}{}:
-			t.books = o.books
-			return nil
-		case <-late:
-			return fault.New(fault.Overloaded, "bulk.table", "", "the node reads another workbook, and loads at most %d at once", booksMax).
-				WithRemedy("try again later, or save the sheet as CSV or Parquet")
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	if t.Source, err = tablefile.OpenFile(r, in.Filename, read); err != nil {
-		err = t.cause(err)
-		t.leave()
-		return nil, in, err
-	}
-	return t, in, nil
-}
-
-// cause returns why the stored file could not be read, where that is behind an error about the table.
-func (t *openTable) cause(err error) error {
-	if err == nil {
-		return nil
-	}
-	return cmp.Or(t.stored.Err(), err)
-}
-
-func (t *openTable) leave() {
-	if t.books != nil {
-		<-t.books
-		t.books = nil
-	}
-}
-
-// Close ends it.
-func (t *openTable) Close() error {
-	defer t.leave()
-	return t.Source.Close()
-}
-
 // The start of a table is checked before its batch is created, up to the first of these limits.
 const (
 	checkRows  = 1000
@@ -204,7 +129,7 @@ func (b *Batches) checkTable(ctx context.Context, h *Header) error {
 	}
 	read := h.Table.options(q)
 	read.DetectMax = previewDetect
-	t, _, err := b.o.openTable(ctx, h.InputFile, read, booksWait)
+	t, _, err := b.o.openTable(ctx, h.InputFile, read, purpose{})
 	if err != nil {
 		return err
 	}
@@ -251,7 +176,7 @@ func (b *Batches) Preview(ctx context.Context, id string, rows int, read tablefi
 		return nil, fault.New(fault.Invalid, "bulk.preview", "rows", "is %d: use 0 to %d", rows, PreviewMax)
 	}
 	read.DetectMax = previewDetect
-	t, _, err := b.o.openTable(ctx, id, read, booksWait)
+	t, _, err := b.o.openTable(ctx, id, read, purpose{})
 	if err != nil {
 		return nil, err
 	}
@@ -267,7 +192,7 @@ func (b *Batches) Preview(ctx context.Context, id string, rows int, read tablefi
 		}
 		cells := make([]string, len(row.Cells))
 		for i, c := range row.Cells {
-			cells[i] = cut(c, previewCell)
+			cells[i] = strings.Clone(cut(c, previewCell)) // A cell may share memory with long ones.
 			size += len(cells[i])
 		}
 		size += len(t.Columns()) // Empty cells take memory, too.

@@ -251,5 +251,4 @@ func TestALargeWorkbookGetsItsAnswers(t *testing.T) {
 	rows, err := answered.GetRows("Sheet1")
 	require.NoError(t, err)
 	require.Equal(t, [][]string{{"City", "n", "c0"}, {"Rome", "1", "Rome"}}, rows)
-	require.Equal(t, "City,n,c0\nRome,1,Rome\n", p.content(id, "csv"), "the place of a workbook was given back")
 }

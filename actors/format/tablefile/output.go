@@ -20,6 +20,9 @@ var outputChecks = map[string]func(s *Source, o Output, l layout) error{
 // CheckOutput refuses an output that Create or its Writer would refuse. Callers use it before they
 // ask any question.
 func (s *Source) CheckOutput(o Output) error {
+	if r, ok := s.Reader.(Remote); ok {
+		return r.CheckOutput(o)
+	}
 	if err := CheckName(o.Name, o.Format); err != nil {
 		return err
 	}

@@ -57,6 +57,15 @@ type Reader interface {
 	Close() error
 }
 
+// Remote is the Reader of a table that is open in another process. The Source leaves the checks of
+// rows and all output to it. See the package isolated.
+type Remote interface {
+	Reader
+	Extension(format string) string
+	CheckOutput(o Output) error
+	Create(w io.Writer, format string, columns []string, added []Added, o WriterOptions) (Writer, error)
+}
+
 // Options say what a file does not say by itself.
 type Options struct {
 	Encoding string // of text; "": it is detected
@@ -73,8 +82,7 @@ type Options struct {
 	UnpackedMax int64 // bytes of the files in a workbook; with one of both 0, a workbook has no limits
 	PagesMax    int64 // bytes of the Parquet pages that are in memory at once; 0: pagesMax
 
-	Load func() error // is called before a workbook is loaded into memory; may be nil
-	Dir  string       // for temporary files; "": that of the system
+	Dir string // for temporary files; "": that of the system
 }
 
 // option is how a person gives an option.
@@ -140,6 +148,12 @@ type Source struct {
 }
 
 const headMax = 64 << 10 // bytes that tell a file's format
+
+// IsBinary reports whether a file with these first bytes is read as a zip archive or as Parquet.
+func IsBinary(head []byte) bool {
+	packed := textio.PackedAs(head)
+	return packed.Sheet || packed.Name == "a zip archive" || packed.Name == "a Parquet file"
+}
 
 // Open opens the table in a file or in a folder of Parquet parts. Neither must change meanwhile.
 func Open(path string, o Options) (*Source, error) {
@@ -211,6 +225,9 @@ func open(f File, path string, o Options) (*Source, error) {
 
 // Next returns the next row; io.EOF ends them.
 func (s *Source) Next() (row Row, err error) {
+	if r, ok := s.Reader.(Remote); ok {
+		return r.Next()
+	}
 	err = whole(func() (err error) {
 		if row, err = s.Reader.Next(); err == nil {
 			s.longCell.examine(s.Reader, row)
@@ -315,6 +332,9 @@ func (l *layout) bare(column int) bool {
 
 // Create returns a writer to w for the rows of s. columns are all that its rows have.
 func Create(w io.Writer, format string, s *Source, columns []string, added []Added, o WriterOptions) (Writer, error) {
+	if r, ok := s.Reader.(Remote); ok {
+		return r.Create(w, format, columns, added, o)
+	}
 	l := layoutOf(columns, added)
 	switch {
 	case format == XLSX && s.Format == XLSX:

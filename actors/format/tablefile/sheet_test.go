@@ -243,10 +243,7 @@ func TestLimitsOfWorkbooks(t *testing.T) {
 		if strings.HasPrefix(want, "the limit") {
 			packed = 1e6
 		}
-		o := Options{PackedMax: packed, UnpackedMax: 1e6, Sheet: "x", Load: func() error {
-			require.Equal(t, "cannot be read as a table", want, "it is loaded")
-			return nil
-		}}
+		o := Options{PackedMax: packed, UnpackedMax: 1e6, Sheet: "x"}
 		_, err := Open(write(t, "a.xlsx", b), o)
 		require.ErrorContains(t, err, want)
 		if want != "cannot be read as a table" {

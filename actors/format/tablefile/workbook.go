@@ -45,11 +45,6 @@ func (s *Source) readWorkbook(name string, o Options) error {
 	if err != nil {
 		return err
 	}
-	if o.Load != nil {
-		if err := o.Load(); err != nil {
-			return err
-		}
-	}
 	w := &workbook{file: s.file}
 	if w.book, err = xlsx.Open(archive); err != nil {
 		return err
@@ -173,6 +168,9 @@ func (w *workbook) Close() error { return w.file.Close() }
 // Extension returns the extension, without a dot, that fits an output of s in a format. A workbook
 // with macros and a template keep their kind.
 func (s *Source) Extension(format string) string {
+	if r, ok := s.Reader.(Remote); ok {
+		return r.Extension(format)
+	}
 	if w, ok := s.Reader.(*workbook); ok && format == XLSX {
 		return w.book.Extension()
 	}

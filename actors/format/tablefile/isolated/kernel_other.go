@@ -1,0 +1,7 @@
+//go:build !linux || race || asan || msan
+
+package isolated
+
+// limitInKernel leaves the limit to the watchdog. macOS does not enforce a limit of the address
+// space, and the sanitizers need a multiple of the heap.
+func limitInKernel(int64) {}

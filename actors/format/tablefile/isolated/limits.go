@@ -1,0 +1,72 @@
+package isolated
+
+import (
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+// Limits bound one child. All fields are needed.
+type Limits struct {
+	Memory int64 // bytes that the Go runtime holds
+
+	// A child may use Time of the processor, plus TimePerMB for each MB of the file and of the
+	// added values. Waiting for the caller or for a busy processor does not count.
+	Time, TimePerMB time.Duration
+
+	// Silence is how long the caller waits for the next message. It ends a child that hangs without
+	// using the processor.
+	Silence time.Duration
+}
+
+// DefaultLimits are above what the readers of tablefile need for a file within their own limits.
+func DefaultLimits() Limits {
+	return Limits{Memory: 640 << 20, Time: time.Minute, TimePerMB: 5 * time.Second, Silence: 5 * time.Minute}
+}
+
+func (l Limits) stack() int64 { return l.Memory / 10 }
+
+// processorTime returns the limit for so many bytes of input.
+func (l Limits) processorTime(bytes int64) time.Duration {
+	return l.Time + time.Duration(float64(l.TimePerMB)*float64(bytes)/1e6)
+}
+
+const watchEvery = 10 * time.Millisecond
+
+// watchdog ends the child at a limit, and when its parent is gone. It uses the numbers of the Go
+// runtime, which mean the same on each system and with the race detector.
+type watchdog struct {
+	paused sync.Mutex   // held while the child waits for its parent, so that waiting costs no time
+	bytes  atomic.Int64 // of input so far
+}
+
+func (w *watchdog) start(limits Limits, fileBytes int64) {
+	w.bytes.Add(fileBytes)
+	debug.SetMemoryLimit(limits.Memory / 4 * 3) // Garbage is collected before it counts.
+	debug.SetMaxStack(int(limits.stack()))
+	limitInKernel(limits.Memory)
+	go w.watch(limits, os.Getppid())
+}
+
+func (w *watchdog) watch(limits Limits, parent int) {
+	memory := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	for range time.Tick(watchEvery) {
+		w.paused.Lock()
+		metrics.Read(memory)
+		var usage syscall.Rusage
+		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // It fails only for invalid arguments.
+		switch {
+		case int64(memory[0].Value.Uint64()-memory[1].Value.Uint64()) > limits.Memory:
+			os.Exit(exitMemory)
+		case time.Duration(usage.Utime.Nano()+usage.Stime.Nano()) > limits.processorTime(w.bytes.Load()):
+			os.Exit(exitTime)
+		case os.Getppid() != parent:
+			os.Exit(1)
+		}
+		w.paused.Unlock()
+	}
+}
