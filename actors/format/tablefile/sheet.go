@@ -149,10 +149,10 @@ type Source struct {
 
 const headMax = 64 << 10 // bytes that tell a file's format
 
-// IsBinary reports whether a file with these first bytes is read as a zip archive or as Parquet.
+// IsBinary reports whether a file with this start is a spreadsheet, a zip archive or Parquet.
 func IsBinary(head []byte) bool {
 	packed := textio.PackedAs(head)
-	return packed.Sheet || packed.Name == "a zip archive" || packed.Name == "a Parquet file"
+	return packed.Sheet || packed.Name == "a zip archive" || parquetfile.Detect(head)
 }
 
 // Open opens the table in a file or in a folder of Parquet parts. Neither must change meanwhile.

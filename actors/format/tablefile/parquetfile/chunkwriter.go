@@ -1,8 +1,10 @@
 package parquetfile
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"io"
 	"os"
 
@@ -149,9 +151,10 @@ type extent struct{ offset, size int64 }
 type spool struct {
 	dir       string
 	memoryMax int
-	file      *os.File
-	spilled   int64  // bytes in the file
-	recent    []byte // the bytes after those
+	file      *os.File     // has no name, so it is gone when the process is killed
+	key       cipher.Block // of the file, because a node may have to keep answers encrypted on disk
+	spilled   int64        // bytes in the file
+	recent    []byte       // the bytes after those
 
 	page, compressed []byte // buffers that the chunk writers share
 }
@@ -162,9 +165,17 @@ func (s *spool) add(header, data []byte) (at extent, err error) {
 		return at, nil
 	}
 	if s.file == nil {
-		s.file, err = os.CreateTemp(s.dir, "autoglm-parquet-*")
+		if s.file, err = os.CreateTemp(s.dir, "autoglm-parquet-*"); err == nil {
+			err = os.Remove(s.file.Name())
+		}
+	}
+	if err == nil && s.spilled == 0 { // Each row group overwrites the file, so it needs its own key.
+		key := make([]byte, 32)
+		_, _ = rand.Read(key) // It never fails.
+		s.key, err = aes.NewCipher(key)
 	}
 	if err == nil {
+		s.crypt(s.recent, s.spilled)
 		_, err = s.file.WriteAt(s.recent, s.spilled)
 	}
 	if err != nil {
@@ -181,7 +192,17 @@ func (s *spool) read(b []byte, offset int64) error {
 		return nil
 	}
 	_, err := s.file.ReadAt(b, offset)
+	s.crypt(b, offset)
 	return err
+}
+
+// crypt encrypts or decrypts the bytes at an offset of the file, in place.
+func (s *spool) crypt(b []byte, offset int64) {
+	var counter, skipped [aes.BlockSize]byte
+	binary.BigEndian.PutUint64(counter[8:], uint64(offset/aes.BlockSize))
+	stream := cipher.NewCTR(s.key, counter[:])
+	stream.XORKeyStream(skipped[:], skipped[:offset%aes.BlockSize])
+	stream.XORKeyStream(b, b)
 }
 
 func (s *spool) reset() { s.spilled, s.recent = 0, s.recent[:0] }
@@ -190,7 +211,7 @@ func (s *spool) close() error {
 	if s.file == nil {
 		return nil
 	}
-	return errors.Join(s.file.Close(), os.Remove(s.file.Name()))
+	return s.file.Close()
 }
 
 // output counts the bytes that are written to a file.
