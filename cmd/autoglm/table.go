@@ -37,7 +37,7 @@ func newTable(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "table FILE", Short: "Add columns to a table with answers of a model", Args: cobra.ExactArgs(1),
 		Long: "Asks a question about each row of a CSV, TSV, JSON, XLSX or Parquet file (or -, standard input),\n" +
-			"and writes the table with the answers.\n" +
+			"or of a folder of Parquet parts, and writes the table with the answers.\n" +
 			"{Name} in a question stands for the cell in that column. Rows in which all these cells are empty are not asked about. All other columns stay as they are.\n" +
 			"If a column with the name of a new one exists, it is replaced; a cell whose question fails then keeps its value.\n\n" +
 			"The questions run as a batch in the cluster. If this command is interrupted, run it again: it continues. Answers are kept in a local file, so that\n" +

@@ -111,7 +111,12 @@ func (s *Source) checkOutsideFolder(name string) error {
 	return nil
 }
 
-func checkParquetOutput(_ *Source, o Output, l layout) error {
+func checkParquetOutput(s *Source, o Output, l layout) error {
+	if in, ok := s.Reader.(*parquetReader); ok {
+		if err := in.rows.CheckWritable(); err != nil {
+			return err
+		}
+	}
 	seen := make(map[string]bool, len(l.names))
 	for _, name := range l.names {
 		if seen[name] {

@@ -93,11 +93,16 @@ func (f *file) checkGroups() error {
 	if f.footer.get(fileGroups).kind != kindList {
 		return damaged("its footer has no list of row groups")
 	}
+	// Each chunk repeats the path of its leaf, so no valid footer is refused here.
+	if f.schema.pathBytes > footerMax/int64(max(1, f.footer.get(fileGroups).list().size)) {
+		return damaged("the names of its columns do not fit into its footer")
+	}
 	var bytes, rows int64
 	for item := range f.footer.get(fileGroups).items() {
 		group := item.record()
 		n, chunks := group.get(groupRows).int(), group.get(groupChunks).list()
-		if n < 0 || n > math.MaxInt64-rows || !group.get(groupRows).present() || n > 0 && chunks.size != len(f.schema.leaves) {
+		validRows := group.get(groupRows).present() && n >= 0 && n <= math.MaxInt64-rows
+		if !validRows || len(group) > editedFieldsMax || n > 0 && chunks.size != len(f.schema.leaves) {
 			return damaged("a row group does not fit the schema")
 		}
 		if n == 0 {
@@ -133,7 +138,7 @@ func (f *file) chunk(v value, leaf *node) (chunk, error) {
 	switch codec := m.get(columnCodec).int(); {
 	case outside && len(outer.get(chunkPath).bytes()) > 0:
 		return c, refused("use the folder that has the parts", "the Parquet file only describes other files, and has no data")
-	case outside || m.get(columnType).int() != int64(leaf.physical):
+	case outside || m.get(columnType).int() != int64(leaf.physical) || len(m) > editedFieldsMax:
 		return c, damaged("the footer has a wrong position or type for the column %.100q", leaf.path())
 	case codec == codecLZO || codec < 0 || codec > codecLZ4Raw:
 		return c, refused("write it with zstd or snappy",

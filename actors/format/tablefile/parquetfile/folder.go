@@ -35,6 +35,7 @@ func OpenFolder(dir string, limits Limits, note func(format string, args ...any)
 	}
 	err = named(t.setPartitions(paths), dir)
 	for all := (groupCursor{table: t}); err == nil; { // A part that does not fit is refused now.
+		t.groupBytes += int64(len(all.groups.raw))
 		err = all.nextPart()
 	}
 	if !errors.Is(err, io.EOF) {

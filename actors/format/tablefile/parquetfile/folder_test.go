@@ -51,6 +51,10 @@ func TestFolderOfParts(t *testing.T) {
 	require.Contains(t, all[0], "README.md")
 	leaves := requireRoundTrip(t, r, rows).table.first.schema.leaves
 	require.Equal(t, []int{typeInt64, typeByteArray}, []int{leaves[2].physical, leaves[3].physical})
+	require.NoError(t, r.CheckWritable())
+	require.Greater(t, r.table.groupBytes, 3*int64(len(r.table.first.footer.get(fileGroups).raw)))
+	r.table.groupBytes += footerMax
+	require.ErrorContains(t, r.CheckWritable(), "the limit is 128 MiB")
 	require.NoError(t, r.Close())
 }
 

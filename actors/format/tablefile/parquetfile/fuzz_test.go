@@ -18,7 +18,7 @@ func FuzzFile(f *testing.F) {
 		f.Add(c.file.bytes())
 	}
 	for _, c := range refusals() {
-		if c.kind == fault.Invalid {
+		if c.kind == fault.Invalid && len(c.file) < 1000 { // The others are slow.
 			f.Add(c.file)
 		}
 	}

@@ -113,7 +113,8 @@ func (r *pageReader) load(p *page, levelBytes int, buffer []byte, memory *pageMe
 			r.leaf.path(), max(p.size, p.stored)>>20, limit>>20)
 	}
 	codec := r.metadata.get(columnCodec).int()
-	compressed := codec != codecNone && (p.kind != dataPageV2 || p.details.get(v2Compressed).kind != kindFalse)
+	// Older versions of Arrow marked compressed pages as uncompressed. The sizes show that.
+	compressed := codec != codecNone && (p.kind != dataPageV2 || p.details.get(v2Compressed).kind != kindFalse || p.size != p.stored)
 	if levelBytes > min(p.size, p.stored) || !compressed && p.size != p.stored {
 		return nil, r.damaged("a page with an impossible size")
 	}

@@ -193,7 +193,9 @@ func refusals() []refusal {
 		top: 5, fields: slices.Repeat([]record{n}, 5), rows: 1, chunks: slices.Repeat([]testChunk{{typeInt32, codecZstd, 1, zeros}}, 5),
 	}
 	hugeDictionary := field{pageDictionary, record{{headerValues, i32(1 << 30)}}.encode()}
+	longName := groupOf(strings.Repeat("x", 1<<20), required, 200)
 	return []refusal{
+		{testFile{fields: append([]record{longName}, slices.Repeat([]record{n}, 200)...)}.bytes(), fault.Invalid, "names of its columns"},
 		{good[:len(good)-1], fault.Invalid, "it has no footer"},
 		{append(le(4, 1<<30), "....\xff\xff\xff\x7fPAR1"...), fault.Invalid, "footer is longer than the file"},
 		{[]byte("PAR1\x19\xfc\xff\xff\xff\x7f\x06\x00\x00\x00PAR1"), fault.Invalid, "footer cannot be decoded"},

@@ -8,9 +8,10 @@ import (
 
 // schema is the tree of the fields of a file.
 type schema struct {
-	root     *node
-	leaves   []*node // in the order of the chunks of a row group
-	elements []value // the SchemaElement of each node, depth first
+	root      *node
+	leaves    []*node // in the order of the chunks of a row group
+	elements  []value // the SchemaElement of each node, depth first
+	pathBytes int64   // of the paths of all leaves
 }
 
 // node is a field: a group, or a leaf that has values.
@@ -101,7 +102,8 @@ func (s *schema) parseNode(elements *list, parent *node, depth int) (*node, erro
 	switch {
 	case n.repetition < required || n.repetition > repeated:
 		return nil, damaged("the field %.100q has an unknown repetition", n.path())
-	case parent == nil || len(n.children) > 0:
+	case parent == nil: // An annotation of the root has no meaning.
+	case len(n.children) > 0:
 		n.setGroupShape()
 	case !n.setLeafType(e):
 		return nil, damaged("the field %.100q has neither a known type nor fields of its own", n.path())
@@ -109,6 +111,9 @@ func (s *schema) parseNode(elements *list, parent *node, depth int) (*node, erro
 		s.leaves = append(s.leaves, n)
 	}
 	n.endLeaf, n.endElement = len(s.leaves), len(s.elements)
+	if parent != nil {
+		s.pathBytes += int64(len(n.name)+1) * int64(n.endLeaf-n.firstLeaf)
+	}
 	return n, nil
 }
 

@@ -12,6 +12,7 @@ type table struct {
 	first      *file // gives the schema and the metadata
 	parts      []part
 	partitions []partition
+	groupBytes int64 // that the row groups take in the footers of a folder
 }
 
 // part is one file of a table.

@@ -28,6 +28,8 @@ const (
 const (
 	thriftFieldsMax = 64
 	thriftDepthMax  = 32
+
+	editedFieldsMax = thriftFieldsMax / 2 // of a struct to which a Writer may add fields
 )
 
 // value is a Thrift value that stays encoded until a method asks for it. The zero value is a field

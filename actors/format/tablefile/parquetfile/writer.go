@@ -45,6 +45,15 @@ type outputColumn struct {
 	writer *chunkWriter
 }
 
+// CheckWritable refuses a folder whose parts cannot be written as one Parquet file.
+func (r *Reader) CheckWritable() error {
+	if r.table.groupBytes <= footerMax {
+		return nil
+	}
+	return tooLarge("use one subfolder at a time, or write JSON Lines",
+		"one Parquet file with all parts would have a footer of %d MiB; the limit is %d MiB", r.table.groupBytes>>20, footerMax>>20)
+}
+
 // NewWriter returns a writer to w. source may be nil. Otherwise columns must begin with one Column
 // for each of the source, and Write must get the rows of the source in order, from the first one.
 // dir is for temporary files.
