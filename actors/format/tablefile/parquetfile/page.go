@@ -3,6 +3,7 @@ package parquetfile
 import (
 	"hash/crc32"
 	"math"
+	"slices"
 )
 
 // Sizes of the reads of a pageReader, in bytes.
@@ -73,8 +74,9 @@ func (r *pageReader) next() (p page, err error) {
 			return p, err
 		}
 		in := input{rest: b}
-		if p.header = in.record(); !in.failed {
-			p.body = r.at + int64(len(b)-len(in.rest))
+		if header := in.value(kindStruct, 0); !in.failed {
+			header.raw = slices.Clone(header.raw) // Reading the data of the page reuses the window.
+			p.header, p.body = header.record(), r.at+int64(len(header.raw))
 			if size > r.readAhead() { // A window for a long header is not kept.
 				r.window = nil
 			}

@@ -3,6 +3,7 @@ package parquetfile
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/crc32"
 	"math"
 	"runtime"
 	"slices"
@@ -235,6 +236,24 @@ func TestRefusalsNameTheCauseAndTakeLittleMemory(t *testing.T) {
 			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(16<<20))
 		})
 	}
+}
+
+// TestPagesAcrossReads has pages whose header and data arrive in different reads of the file.
+func TestPagesAcrossReads(t *testing.T) {
+	c := testChunk{physical: typeByteArray}
+	var want [][]string
+	for size := 1; size < 2*readAheadMax; size += 1 + size/4 {
+		v := strings.Repeat("x", size)
+		data := slices.Concat(levelsOf(1), le(4, int64(size)), []byte(v))
+		c.pages = append(c.pages, pageOf(1, data, field{pageChecksum, i32(int(int32(crc32.ChecksumIEEE(data))))})...)
+		c.values, want = c.values+1, append(want, []string{v})
+	}
+	r, err := openBytes(testFile{fields: []record{leafOf("v", optional, typeByteArray)}, rows: c.values, chunks: []testChunk{c}}.bytes())
+	require.NoError(t, err)
+	rows, err := readRows(r, len(want)+1)
+	require.NoError(t, err)
+	require.Equal(t, want, rows)
+	requireRoundTrip(t, r, rows)
 }
 
 func TestEachCodecReadsWhatItWrites(t *testing.T) {
