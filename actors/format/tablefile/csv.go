@@ -73,7 +73,9 @@ func (t *textWriter) Write(row Row, values []string) error {
 		_, _ = t.w.WriteString(t.lineEnd)
 	}
 	for range raw.gap.Rows {
-		_ = t.writeRow(make([]string, len(t.l.names)), nil)
+		if err := t.writeRow(make([]string, len(t.l.names)), nil); err != nil {
+			return err
+		}
 	}
 	cells := make([]string, len(t.l.names))
 	copy(cells, row.Cells)

@@ -101,7 +101,10 @@ func hasAll(columns, names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return index.Find(name) < 0 })
 }
 
-var numeric = regexp.MustCompile(`^\s*[+-]?[0-9][0-9.,:/-]*\s*$`)
+var (
+	numeric  = regexp.MustCompile(`^\s*[+-]?[0-9][0-9.,:/-]*\s*$`)
+	jsonLike = regexp.MustCompile(`^\s*(\{"|\[\{|[\[{]$|//|/\*)`)
+)
 
 // describeHeader states the guess of the header, if the file leaves room for another one.
 func (t *textReader) describeHeader() {
@@ -110,6 +113,9 @@ func (t *textReader) describeHeader() {
 	}
 	override := "use " + t.o.headerOptions()
 	t.s.Hint = "if the names are in another row or missing, " + override
+	if len(t.s.Header) > 0 && jsonLike.MatchString(t.s.Header[0]) {
+		t.s.Hint = "the file is read as CSV; if it is JSON, remove the comment or Markdown fence at its start"
+	}
 	if _, row := t.firstAbove(); row > 0 {
 		t.s.Note("row %d is taken as the header, and the rows above it as titles, which only CSV and TSV output keeps; "+
 			"if that is wrong, %s", t.HeaderRow, override)
@@ -185,7 +191,8 @@ func (t *textReader) Next() (Row, error) {
 func (t *textReader) object(r textio.Row) (Row, error) {
 	text := strings.TrimSpace(t.Text())
 	if text[0] != '{' {
-		return Row{}, fault.New(fault.Invalid, "sheet.read", "", "row %d is not a JSON object, so it has no columns: %.60s", r.Number, text).
+		return Row{}, fault.New(fault.Invalid, "sheet.read", "", "row %d is not a JSON object, so it has no columns: %.60s",
+			r.Number, text).
 			WithRemedy(`write each row as an object, like {"text":"hello"}`)
 	}
 	if key := t.RepeatedKey(); key != "" {
@@ -216,6 +223,8 @@ func (t *textReader) refusal(err error) error {
 			WithRemedy("shorten the longest cells, or %s", recordsRemedy)
 	case isSyntax && (strings.Contains(syntax.Error(), "character 'N'") || strings.Contains(syntax.Error(), "character 'I'")):
 		remedy = "JSON has no NaN, Infinity or None: write null instead"
+	case isSyntax:
+		remedy = "correct the JSON syntax there, or export the file again"
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		text, remedy = text+": the file is incomplete", "copy or export it again"
 	}
