@@ -13,6 +13,7 @@ import (
 	"github.com/wlynxg/chardet"
 
 	"github.com/open-autoglm/autoglm/actors/format/textio"
+	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 // sampleMax is the number of bytes from which the character set of a text is guessed.
@@ -41,6 +42,10 @@ func (s *Source) chooseCharset(o Options) (string, error) {
 		return "", nil
 	}
 	guess := chardet.Detect(sample).Encoding
+	if zeros := bytes.Count(sample, []byte{0}); 100*zeros > len(sample) && !strings.HasPrefix(strings.ToLower(guess), "utf") {
+		return "", fault.New(fault.Invalid, "sheet.open", "", "the file is not a text, because it has many zero bytes").
+			WithRemedy("use CSV, TSV, JSON, XLSX or Parquet; for UTF-16 without a byte order mark, use %s utf-16le", o.option("encoding"))
+	}
 	text, err := textio.Decode(sample, guess)
 	if err != nil {
 		return "", nil //nolint:nilerr // The reader names the line and the possible character sets.

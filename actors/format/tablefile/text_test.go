@@ -136,6 +136,7 @@ func TestTextRefusalsNameCauseAndRemedy(t *testing.T) {
 		"line 200003 has the byte":    {"a\nü\n" + strings.Repeat("b\n", 200_000) + "\xff\n", Options{}},
 		"cannot be unpacked":          {packed[:len(packed)-6], Options{}},
 		"not a text, but a PDF":       {gzipText(t, "%PDF-1.4"), Options{}},
+		"many zero bytes":             {"ARROW1\x00\x00\xff\xff", Options{}},
 		"xz -dc":                      {"\xfd7zXZ\x00", Options{}},
 		"more than 200 times":         {gzipText(t, strings.Repeat("a", 60<<20)), Options{}},
 		"has more than 16384 columns": {strings.Repeat("a,", 2*ColumnsMax) + "\n1\n", Options{}},
