@@ -21,6 +21,7 @@ type textReader struct {
 	names         []string // of a delimited text
 	writtenHeader []string // see textio.Table.Written
 	first         *Row     // was read ahead for the width of a table without a header
+	emptyCells    int      // of JSON; see emptyCellsMax
 }
 
 // textRow is the Row.raw of a delimited text.
@@ -172,6 +173,9 @@ func (t *textReader) Next() (Row, error) {
 	for len(r.Cells) > len(t.names) && strings.TrimSpace(r.Cells[len(r.Cells)-1]) == "" {
 		r.Cells = r.Cells[:len(r.Cells)-1]
 	}
+	if len(r.Cells) > ColumnsMax {
+		return Row{}, checkColumns(len(r.Cells))
+	}
 	if len(r.Cells) > len(t.names) {
 		return Row{}, fault.New(fault.Invalid, "sheet.read", "", "line %d has %d cells, and the header has %d columns",
 			r.Line, len(r.Cells), len(t.names)).
@@ -188,12 +192,23 @@ func (t *textReader) Next() (Row, error) {
 	return Row{Cells: r.Cells, raw: textRow{written, t.Gap()}}, nil
 }
 
+// A row of JSON has a cell for each key of all earlier rows. These limits keep the time linear in
+// the size of the file: all rows together have at most emptyCellsMax + cellsPerByteMax*bytes cells.
+const (
+	emptyCellsMax   = 16 << 20
+	cellsPerByteMax = 100
+)
+
 func (t *textReader) object(r textio.Row) (Row, error) {
 	text := strings.TrimSpace(t.Text())
 	if text[0] != '{' {
 		return Row{}, fault.New(fault.Invalid, "sheet.read", "", "row %d is not a JSON object, so it has no columns: %.60s",
 			r.Number, text).
 			WithRemedy(`write each row as an object, like {"text":"hello"}`)
+	}
+	if t.emptyCells += len(r.Cells) - cellsPerByteMax*len(text); t.emptyCells > emptyCellsMax {
+		return Row{}, fault.New(fault.TooLarge, "sheet.read", "", "the first %d rows have %d different keys, and each row has few of them",
+			r.Number, len(r.Cells)).WithRemedy("put keys that are data, such as ids or dates, into a nested object")
 	}
 	if key := t.RepeatedKey(); key != "" {
 		t.s.Note("a JSON object has the key %.100q more than once: its last value is used", key)

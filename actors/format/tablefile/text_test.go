@@ -113,9 +113,10 @@ func TestTextIsReadAndGuessesAreStated(t *testing.T) {
 }
 
 func TestTextRefusalsNameCauseAndRemedy(t *testing.T) {
-	var keys strings.Builder
+	var keys, lines strings.Builder
 	for i := range ColumnsMax + 1 {
 		fmt.Fprintf(&keys, `"k%d":1,`, i)
+		fmt.Fprintf(&lines, "{\"k%d\":1}\n", i)
 	}
 	packed := gzipText(t, strings.Repeat("a,b\n", 1000))
 	for want, c := range map[string]struct {
@@ -137,6 +138,7 @@ func TestTextRefusalsNameCauseAndRemedy(t *testing.T) {
 		"cannot be unpacked":          {packed[:len(packed)-6], Options{}},
 		"not a text, but a PDF":       {gzipText(t, "%PDF-1.4"), Options{}},
 		"many zero bytes":             {"ARROW1\x00\x00\xff\xff", Options{}},
+		"each row has few of them":    {lines.String(), Options{}},
 		"xz -dc":                      {"\xfd7zXZ\x00", Options{}},
 		"more than 200 times":         {gzipText(t, strings.Repeat("a", 60<<20)), Options{}},
 		"has more than 16384 columns": {strings.Repeat("a,", 2*ColumnsMax) + "\n1\n", Options{}},
