@@ -73,7 +73,7 @@ export class NewBatch extends HTMLElement {
      * @param {Record<string, unknown>} attributes
      * @param {(input: HTMLInputElement) => ReadOptions} read
      */
-    const field = (label, attributes, read) => h('label', { class: 'inline' }, h('span', {}, `${label} `),
+    const field = (label, attributes, read) => h('label', {}, h('span', {}, label),
       h('input', { ...attributes, onchange: (/** @type {Event} */ e) => this.#reopen(read(/** @type {HTMLInputElement} */ (e.target))) }));
     const { header_row: row, no_header: none, encoding } = this.#read;
     const hasHeader = !['jsonl', 'json', 'parquet'].includes(format ?? '');
