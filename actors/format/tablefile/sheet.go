@@ -3,7 +3,8 @@
 //	file ──► Open ──► Row, Row, Row … ──► Writer ──► the same rows, with the values of new or replaced columns
 //
 // Where the format stays the same, a row is written as it was read: types of Parquet, nested JSON, and formats, formulas and other sheets of a workbook stay.
-// Text, JSON Lines and Parquet need the memory of one row, or of one group of rows; a workbook is in memory.
+// Readers and writers state guesses and losses in Source.Notes. CheckOutput refuses an output
+// before any question is asked. docs/table-files.md has the rules and limits of each format.
 //
 // Left to others: what the new values are.
 package tablefile
