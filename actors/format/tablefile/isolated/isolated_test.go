@@ -28,7 +28,7 @@ var faults = map[string]func(){
 			hoard = append(hoard, bytes.Repeat([]byte{1}, 1<<20))
 		}
 	},
-	"allocates at once": func() { hoard = append(hoard, make([]byte, 16<<30)); time.Sleep(time.Hour) },
+	"allocates at once": func() { hoard = append(hoard, make([]byte, 4<<30)); time.Sleep(time.Hour) },
 	"recurses":          func() { recurse(0) },
 	"computes": func() {
 		for {

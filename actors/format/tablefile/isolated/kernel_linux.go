@@ -6,7 +6,12 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
+
+// widenPipe lets a frame fit into a pipe, which saves context switches. A refusal costs only speed.
+func widenPipe(f *os.File) { _, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, dataBytes) }
 
 // limitInKernel backs up the watchdog, which can be late. Where a step is not allowed, the watchdog
 // still works.

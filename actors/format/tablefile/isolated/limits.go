@@ -12,7 +12,7 @@ import (
 
 // Limits bound one child. All fields are needed.
 type Limits struct {
-	Memory int64 // bytes that the Go runtime holds
+	Memory int64 // bytes that the Go runtime holds after a collection
 
 	// A child may use Time of the processor, plus TimePerMB for each MB of the file and of the
 	// added values. Waiting for the caller or for a busy processor does not count.
@@ -46,21 +46,20 @@ type watchdog struct {
 
 func (w *watchdog) start(limits Limits, fileBytes int64) {
 	w.bytes.Add(fileBytes)
-	debug.SetMemoryLimit(limits.Memory / 4 * 3) // Garbage is collected before it counts.
+	debug.SetMemoryLimit(limits.Memory / 4 * 3)
+	debug.SetGCPercent(400) // The heap is usually small, so the default would collect very often.
 	debug.SetMaxStack(int(limits.stack()))
 	limitInKernel(limits.Memory)
 	go w.watch(limits, os.Getppid())
 }
 
 func (w *watchdog) watch(limits Limits, parent int) {
-	memory := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	for range time.Tick(watchEvery) {
 		w.paused.Lock()
-		metrics.Read(memory)
 		var usage syscall.Rusage
 		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // It fails only for invalid arguments.
 		switch {
-		case int64(memory[0].Value.Uint64()-memory[1].Value.Uint64()) > limits.Memory:
+		case exceedsMemory(limits.Memory):
 			os.Exit(exitMemory)
 		case time.Duration(usage.Utime.Nano()+usage.Stime.Nano()) > limits.processorTime(w.bytes.Load()):
 			os.Exit(exitTime)
@@ -69,4 +68,20 @@ func (w *watchdog) watch(limits Limits, parent int) {
 		}
 		w.paused.Unlock()
 	}
+}
+
+// exceedsMemory collects garbage before it answers yes. A few large pages can be allocated faster
+// than the collector frees those of the previous row group.
+func exceedsMemory(limit int64) bool {
+	if held := heldMemory(); held <= limit || held > 2*limit {
+		return held > limit
+	}
+	debug.FreeOSMemory()
+	return heldMemory() > limit
+}
+
+func heldMemory() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	return int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
 }

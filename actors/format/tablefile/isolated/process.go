@@ -65,6 +65,8 @@ func (p *process) start() error {
 		return errors.Join(err, requests.Close())
 	}
 	defer childOut.Close()
+	widenPipe(childIn)
+	widenPipe(childOut)
 	p.cmd = exec.CommandContext(p.ctx, path)
 	p.cmd.Args = []string{childName, childFlag}
 	p.cmd.Env = childEnv(os.Environ())
