@@ -92,16 +92,26 @@ func escape(text string) string {
 	var b strings.Builder
 	b.Grow(len(text))
 	for i, r := range text {
-		// Any "_x" with four digits is protected, because the next character can become an "_".
-		ambiguous := false
-		if r == '_' {
-			_, ambiguous = escapedUnit(text[i:min(i+escapeLength-1, len(text))] + "_")
-		}
-		if ambiguous || r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xFFFE || r == 0xFFFF {
+		if forbiddenInXML(r) || r == '_' && looksEscaped(text[i:]) {
 			fmt.Fprintf(&b, "_x%04X_", r)
 		} else {
 			b.WriteRune(r)
 		}
 	}
 	return xmlEscaper.Replace(b.String())
+}
+
+func forbiddenInXML(r rune) bool {
+	return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xFFFE || r == 0xFFFF
+}
+
+// looksEscaped reports whether the start of a text would be read as the form _x0001_. No other "_"
+// may be escaped, because openpyxl and pandas return the form unresolved.
+func looksEscaped(text string) bool {
+	if len(text) < escapeLength {
+		return false
+	}
+	_, ok := escapedUnit(text[:escapeLength-1] + "_")
+	last, _ := utf8.DecodeRuneInString(text[escapeLength-1:])
+	return ok && (last == '_' || last < ' ' || forbiddenInXML(last)) // these are written with an "_" first
 }

@@ -150,6 +150,15 @@ func TestScannerRefusesInvalidXML(t *testing.T) {
 	}
 }
 
+func TestOnlyAmbiguousTextsAreEscaped(t *testing.T) {
+	for text, want := range map[string]string{
+		"shirt_x1024.jpg": "shirt_x1024.jpg", "_x1024": "_x1024", "_x1024_": "_x005F_x1024_", "_x1024\x01": "_x005F_x1024_x0001_",
+	} {
+		assert.Equal(t, want, escape(text))
+		assert.Equal(t, text, string(unescape([]byte(want))))
+	}
+}
+
 func TestLongTextIsCutWithAMark(t *testing.T) {
 	fits := strings.Repeat("字", TextMax)
 	text, cut := fitted(fits)
