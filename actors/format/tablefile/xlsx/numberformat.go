@@ -27,6 +27,7 @@ type numberFormat struct {
 	percent        bool
 	milliseconds   bool
 	prefix, suffix string   // currency or unit
+	positiveOnly   bool     // other numbers have another prefix or suffix, as in 0" CR";0" DR"
 	mask           []string // "0" and "#" are digits; any other element is a quote and a literal
 }
 
@@ -42,7 +43,7 @@ func builtinFormat(id int) numberFormat {
 	case id == 47, id == 80:
 		return numberFormat{kind: timeOfDay, milliseconds: true}
 	// 34, 35, 55 and 56 are times in Chinese Excel, and dates in Japanese and Korean Excel. The
-	// kind timeOfDay covers both, because it includes the date of a value of 1 or more.
+	// kind timeOfDay covers both, because it includes the date of a large value.
 	case id >= 18 && id <= 21, id >= 32 && id <= 35, id == 45, id == 55, id == 56, id == 75, id == 76, id == 78:
 		return numberFormat{kind: timeOfDay}
 	case id >= 14 && id <= 17, id >= 27 && id <= 36, id >= 50 && id <= 58, id >= 71 && id <= 81:
@@ -58,18 +59,29 @@ var (
 	elapsedTime = regexp.MustCompile(`(?i)^\[(h+|m+|s+)\]$`)
 )
 
-// parseFormat interprets the first section of a format code, which applies to positive numbers.
+// parseFormat interprets a format code. Its first section, for positive numbers, decides the kind.
 func parseFormat(code string) numberFormat {
 	if len(code) > formatCodeMax {
 		return numberFormat{}
 	}
+	f, rest := parseSection(formatToken.FindAllString(code, -1))
+	if len(rest) > 0 {
+		negative, _ := parseSection(rest)
+		f.positiveOnly = !strings.Contains(negative.prefix+negative.suffix, strings.TrimSpace(f.prefix)) ||
+			!strings.Contains(negative.prefix+negative.suffix, strings.TrimSpace(f.suffix))
+	}
+	return f
+}
+
+// parseSection interprets the tokens before the first ";", and returns those after it.
+func parseSection(tokens []string) (f numberFormat, rest []string) {
+	if end := slices.Index(tokens, ";"); end >= 0 {
+		tokens, rest = tokens[:end], tokens[end+1:]
+	}
 	var symbols string // the tokens that are not literal, in lower case
 	var parts []string // as numberFormat.mask
 	elapsed, conditional := false, false
-	for _, token := range formatToken.FindAllString(code, -1) {
-		if token == ";" {
-			break
-		}
+	for _, token := range tokens {
 		switch lower := strings.ToLower(token); {
 		case elapsedTime.MatchString(token):
 			elapsed, symbols = true, symbols+lower[1:2]
@@ -94,12 +106,12 @@ func parseFormat(code string) numberFormat {
 		}
 	}
 	if f, ok := timeFormat(symbols, elapsed); ok {
-		return f
+		return f, rest
 	}
 	if conditional {
-		return numberFormat{}
+		return numberFormat{}, rest
 	}
-	return unitFormat(symbols, parts)
+	return unitFormat(symbols, parts), rest
 }
 
 var secondFraction = regexp.MustCompile(`s[.,]0+`)
@@ -127,6 +139,9 @@ func timeFormat(symbols string, elapsed bool) (numberFormat, bool) {
 // displayed in thousands, with an exponent, or as a fraction.
 var rescaled = regexp.MustCompile(`[0#],+($|[^0#,])|e[+-]|[0#]/[#1-9]|%.*%`)
 
+// grouped matches the digits of a format such as "# ##0.00", in which spaces group the thousands.
+var grouped = regexp.MustCompile(`^ *#[# ]*0($|[. ])`)
+
 func unitFormat(symbols string, parts []string) numberFormat {
 	isDigit := func(part string) bool { return part[0] != '"' }
 	first, last := slices.IndexFunc(parts, isDigit), len(parts)-1
@@ -143,7 +158,8 @@ func unitFormat(symbols string, parts []string) numberFormat {
 		return text
 	}
 	f := numberFormat{percent: strings.Contains(symbols, "%")}
-	separated := literal(parts[first:last+1]) != ""
+	between := literal(parts[first : last+1])
+	separated := between != "" && (strings.TrimSpace(between) != "" || !grouped.MatchString(symbols))
 	switch {
 	case !strings.ContainsAny(symbols, ".,%") && (separated || strings.Count(symbols, "0") > 1):
 		f.kind, f.mask = digitMask, parts
@@ -155,12 +171,22 @@ func unitFormat(symbols string, parts []string) numberFormat {
 
 // text returns what a stored number means. A value that is no number is returned unchanged.
 func (f *numberFormat) text(stored string, date1904 bool) string {
-	integer := stored != "" && strings.Trim(stored, "0123456789") == ""
-	if f.kind == digitMask && integer {
+	digits, negative := strings.CutPrefix(stored, "-")
+	prefix, suffix := f.prefix, f.suffix
+	if f.positiveOnly && (negative || digits == "0") {
+		if prefix, suffix = "", ""; f.percent {
+			suffix = "%"
+		}
+	}
+	if negative && digits != "0" {
+		prefix = "-" + prefix
+	}
+	integer := digits != "" && strings.Trim(digits, "0123456789") == ""
+	if f.kind == digitMask && integer && !negative {
 		return fillMask(f.mask, stored)
 	}
 	if f.kind == plainNumber && integer && !f.percent { // an identifier can exceed 15 digits
-		return f.prefix + stored + f.suffix
+		return prefix + digits + suffix
 	}
 	n, err := strconv.ParseFloat(stored, 64)
 	if err != nil || math.IsNaN(n) || math.IsInf(n*100, 0) {
@@ -177,11 +203,7 @@ func (f *numberFormat) text(stored string, date1904 bool) string {
 	if f.percent {
 		n *= 100
 	}
-	sign := ""
-	if n < 0 {
-		sign = "-"
-	}
-	return sign + f.prefix + decimal(math.Abs(n)) + f.suffix
+	return prefix + decimal(math.Abs(n)) + suffix
 }
 
 // decimal returns n >= 0 with the 15 significant digits that spreadsheet programs show at most.
@@ -227,11 +249,12 @@ func (f *numberFormat) timeText(days float64, date1904 bool) (string, bool) {
 	if f.milliseconds {
 		ms = int64(math.Round(days * dayMilliseconds))
 	}
-	if f.kind == duration || f.kind == timeOfDay && ms < 0 {
+	day := ms / dayMilliseconds
+	// A time within a year of the epoch is a sum or a difference of times, not a date in 1900.
+	if f.kind == duration || f.kind == timeOfDay && (ms < 0 || day > 0 && day <= 365) {
 		return durationText(ms), true
 	}
 	epoch := time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)
-	day := ms / dayMilliseconds
 	if date1904 {
 		epoch = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
 	} else if day > 0 && day < 60 {
