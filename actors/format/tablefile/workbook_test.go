@@ -198,6 +198,7 @@ func TestWorkbookIsRead(t *testing.T) {
 		"note beside data": {book: bookOf(sheetXML("a|1|2,note|3", "")), want: "a,column_2|1|2,note|3"},
 		"header of a filter": {book: bookOf(sheetXML("by,me|a,b|1,2", `<autoFilter ref="A2:B3"/>`)),
 			want: "a,b|1,2", note: "row 2 is taken"},
+		"index of pandas": {book: bookOf(sheetXML(",a|><v>0</v>,x|><v>1</v>,y", "")), want: "column_1,a|0,x|1,y"},
 		"header far down": {book: bookOf(sheetXML(strings.Repeat("|", 30)+"a|1", "")), want: "a|1"},
 		"header row":      {book: bookOf(sheetXML("x,y|a,b|1,2", "")), o: Options{HeaderRow: 2}, want: "a,b|1,2"},
 		"no header":       {book: plain, o: Options{NoHeader: true}, want: "column_1,column_2|a,b|1,2"},

@@ -63,8 +63,10 @@ func guessHeader(rows []rowShape) int {
 			return i
 		}
 	}
-	if at > start && rows[at].numeric { // Half of the names may be missing above a row with numbers.
-		if above := rows[at-1]; !above.numeric && above.filled > 1 && 2*above.filled >= typical {
+	// Half of the names may be missing above a row with numbers. A single text is a title, unless it
+	// starts further right: pandas leaves the cell above its index empty.
+	if at > start && rows[at].numeric {
+		if above := rows[at-1]; !above.numeric && (above.filled > 1 || above.first > rows[at].first) && 2*above.filled >= typical {
 			return at - 1
 		}
 	}
