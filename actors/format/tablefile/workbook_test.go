@@ -314,6 +314,8 @@ func TestWorkbookIsEdited(t *testing.T) {
 			want: "a,b,column_3,q|1,2,note,x", note: "the cells beside it are in use"},
 		"table with the name in other case": {book: plain.withTable(`ref="A1:B2"`), added: Added{Name: "B"},
 			want: "a,b,B|1,2,x", note: "differ in more than case"},
+		"table further down": {book: bookOf(sheetXML("x,y|1,2"+strings.Repeat("|", 3)+"a,b", "")).withTable(`ref="B5:C6"`),
+			want: "x,y,column_3,q|1,2,,x|a,b", note: `not part of the table "T"`},
 		"hidden columns": {book: plain.with(firstSheetPart, "<sheetData>", `<cols><col min="2" max="9" hidden="1"/></cols><sheetData>`),
 			want: "a,b,q|1,2,x", has: map[string]string{firstSheetPart: `<col min="2" max="2" hidden="1"/>` +
 				`<col min="3" max="3" width="20"/><col min="4" max="9" hidden="1"/>`}},
@@ -402,12 +404,13 @@ func TestWorkbookOutputIsRefusedInAdvance(t *testing.T) {
 	damaged := bookOf(sheetXML("a|1", "")).with("A.png", "", "x").with("B.png", "", "x").pack(t)
 	damaged[bytes.Index(damaged[1:], []byte("PK\x03\x04"))+1] = 0
 	for want, data := range map[string][]byte{
-		"damaged: B.png":            damaged,
-		"extension .xlsm":           macros.pack(t),
-		"merged cells in B2:B3":     bookOf(sheetXML("a,q|1,2|3", mergesXML("B2:B3"))).pack(t),
-		"merged cells in A2:B2":     bookOf(sheetXML("a,q|1", mergesXML("A2:B2"))).pack(t),
-		"an array formula in B2:B3": bookOf(sheetXML(`a,q|1,><f t="array" ref="B2:B3">x</f><v>1</v>`, "")).pack(t),
-		"no 1 free columns":         bookOf(sheetXML("a|1|footer", mergesXML("A3:XFD3"))).pack(t),
+		"damaged: B.png":                 damaged,
+		"extension .xlsm":                macros.pack(t),
+		"merged cells in B2:B3":          bookOf(sheetXML("a,q|1,2|3", mergesXML("B2:B3"))).pack(t),
+		"merged cells in A2:B2":          bookOf(sheetXML("a,q|1", mergesXML("A2:B2"))).pack(t),
+		"an array formula in B2:B3":      bookOf(sheetXML(`a,q|1,><f t="array" ref="B2:B3">x</f><v>1</v>`, "")).pack(t),
+		"the header of a table in B3:C3": bookOf(sheetXML("x,q|1,2|,a,b", "")).withTable(`ref="B3:C4"`).pack(t),
+		"no 1 free columns":              bookOf(sheetXML("a|1|footer", mergesXML("A3:XFD3"))).pack(t),
 		"row 2 has more than the 32767 characters that a cell holds in column \"b\"": []byte("a,b\n1,2\n3," + strings.Repeat("x", 32768)),
 	} {
 		s, err := openBook(data, Options{})

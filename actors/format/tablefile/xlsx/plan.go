@@ -107,8 +107,13 @@ func (p *Plan) planReplacing(replaced map[int]string) error {
 			return refuse(a, a.left, "an array formula")
 		}
 	}
+	for _, t := range s.tables { // Excel rejects a header cell that differs from the name in the table.
+		if t.hasHeader && t.top > s.HeaderRow && before[t.right+1] > before[t.left] {
+			return refuse(area{t.top, t.left, t.top, t.right}, t.left, "the header of a table")
+		}
+	}
 	for group, f := range s.shared {
-		if f.row > s.HeaderRow && replaced[f.column] != "" {
+		if f.row >= s.HeaderRow && replaced[f.column] != "" {
 			p.unshared[group] = true
 		}
 	}
@@ -172,11 +177,15 @@ func (s *Sheet) freeColumns(n int, replaced map[int]string) (int, bool) {
 // planJoining adds the new columns to the table or filter, so that they are sorted with it.
 func (p *Plan) planJoining(names []string, note Notef) {
 	s := p.sheet
-	if t := s.main; t != nil {
-		if reason := t.cannotTake(p.added.left, names); reason != "" {
-			note("the new columns are not part of the table %.100q, so sorting the table does not move them: %s", t.name, reason)
-		} else {
+	for i := range s.tables {
+		t, reason := &s.tables[i], "it is not the last table that starts in the header row"
+		if t == s.main {
+			reason = t.cannotTake(p.added.left, names)
+		}
+		if reason == "" {
 			p.table = t
+		} else if t.bottom > s.HeaderRow {
+			note("the new columns are not part of the table %.100q, so sorting the table does not move them: %s", t.name, reason)
 		}
 	}
 	if s.filter.bottom < p.added.top || s.filter.right >= p.added.right {
