@@ -378,6 +378,16 @@ func TestReplacingACellKeepsTheFormulasThatItShares(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(unpackBook(t, out)), "calcChain")
 }
 
+func TestOldValuesOfFormulasAreReported(t *testing.T) {
+	in := bookOf(sheetXML("a,b|abc,><f>LEN(A2)</f><v>3</v>", "")).pack(t)
+	for column, stale := range map[string]bool{"a": true, "b": false, "new": false} {
+		out, written := fillBook(t, in, "", Added{Name: column}, "x")
+		_, read := bookText(t, out, Options{})
+		assert.Equal(t, stale, strings.Contains(written, "keep their old values"), column)
+		assert.Equal(t, stale, strings.Contains(read, "may have old values"), column)
+	}
+}
+
 func TestWorkbookFitsItsExtension(t *testing.T) {
 	plain := bookOf(sheetXML("a|1", ""))
 	template := plain.with(typesPart, "sheet.main", "template.main")

@@ -52,7 +52,7 @@ func (s *Sheet) Plan(name string, columns []Column, note Notef) (*Plan, error) {
 			replaced[c.Replaces] = c.Name
 		}
 	}
-	if err := p.planReplacing(replaced); err != nil {
+	if err := p.planReplacing(replaced, note); err != nil {
 		return nil, err
 	}
 	if len(names) > 0 {
@@ -77,7 +77,7 @@ func (s *Sheet) Plan(name string, columns []Column, note Notef) (*Plan, error) {
 }
 
 // planReplacing refuses columns whose cells cannot change one by one.
-func (p *Plan) planReplacing(replaced map[int]string) error {
+func (p *Plan) planReplacing(replaced map[int]string, note Notef) error {
 	s := p.sheet
 	before := make([]int, ColumnsMax+1) // the number of replaced columns to the left of each column
 	for column := range ColumnsMax {
@@ -117,9 +117,14 @@ func (p *Plan) planReplacing(replaced map[int]string) error {
 			p.unshared[group] = true
 		}
 	}
-	for column := range replaced {
-		p.replaces = true
-		p.dropsCalcChain = p.dropsCalcChain || column < len(s.columns) && s.columns[column].formula > 0
+	otherFormulas := s.book.calcChain != nil && len(s.book.Sheets) > 1
+	for column, use := range s.columns {
+		p.dropsCalcChain = p.dropsCalcChain || use.formula && replaced[column] != ""
+		otherFormulas = otherFormulas || use.formula && replaced[column] == ""
+	}
+	if p.replaces = len(replaced) > 0; p.replaces && otherFormulas {
+		note("formulas that use a replaced column keep their old values until they are recalculated: " +
+			"Excel does that when it opens the output, and LibreOffice with Ctrl+Shift+F9")
 	}
 	return nil
 }

@@ -26,8 +26,7 @@ type formula struct {
 	text       string // only of the cell that defines a shared formula
 	cells      area   // that an array formula fills
 	hasValue   bool
-	zero       bool // the stored value is 0
-	start, end int  // offsets in the recorded XML of the row
+	start, end int // offsets in the recorded XML of the row
 }
 
 // rowParser decodes the rows of a sheet, one at a time.
@@ -132,7 +131,6 @@ func (p *rowParser) readCell() {
 	}
 	if f := c.formula; f != nil {
 		f.hasValue = c.text != "" || inline || stored && (string(kind[:kindLength]) == "str" || len(p.value) > 0)
-		f.zero = string(p.value) == "0"
 	}
 	c.end = len(p.record)
 	if p.cells = append(p.cells, c); len(p.cells) == 1 {

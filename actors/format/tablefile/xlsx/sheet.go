@@ -180,8 +180,8 @@ const calculateRemedy = "open the workbook in a spreadsheet program, recalculate
 func (s *Sheet) report(note Notef) {
 	if f := s.formulas; f.missing > 0 {
 		note("formulas without a stored value are read as empty cells (%d, the first in %s): "+calculateRemedy, f.missing, f.firstMissing)
-	} else if s.book.uncalculated && f.all > 0 && f.zero == f.all {
-		note("all formulas have the stored value 0, so they were probably never calculated: " + calculateRemedy)
+	} else if s.book.uncalculated && f.all > 0 {
+		note("the workbook is marked for recalculation, so its formulas may have old values or were never calculated: " + calculateRemedy)
 	}
 	if i := slices.IndexFunc(s.merges, func(m area) bool { return m.top > s.HeaderRow && m.bottom > m.top }); i >= 0 {
 		note("a cell that is merged over rows, such as %s, counts for each of its rows", s.merges[i])

@@ -16,13 +16,15 @@ type survey struct {
 	filter   area
 	shared   map[string]sharedFormula // by group
 	formulas struct {
-		all, zero, missing int
-		firstMissing       string // a cell
+		all, missing int
+		firstMissing string // a cell
 	}
 }
 
-// columnUse has the last rows in which a column has any content, and a formula.
-type columnUse struct{ content, formula int }
+type columnUse struct {
+	content int  // the last row with a text or a formula
+	formula bool // any cell has one
+}
 
 type sharedFormula struct {
 	text        string
@@ -83,11 +85,8 @@ func (s *Sheet) surveyRow(p *rowParser) {
 		if f == nil {
 			continue
 		}
-		s.columns[c.column].formula = p.number
+		s.columns[c.column].formula = true
 		s.formulas.all++
-		if f.zero {
-			s.formulas.zero++
-		}
 		if !f.hasValue {
 			if s.formulas.missing++; s.formulas.missing == 1 {
 				s.formulas.firstMissing = cellName(p.number, c.column)
