@@ -319,6 +319,16 @@ func TestWorkbookIsEdited(t *testing.T) {
 		"hidden columns": {book: plain.with(firstSheetPart, "<sheetData>", `<cols><col min="2" max="9" hidden="1"/></cols><sheetData>`),
 			want: "a,b,q|1,2,x", has: map[string]string{firstSheetPart: `<col min="2" max="2" hidden="1"/>` +
 				`<col min="3" max="3" width="20"/><col min="4" max="9" hidden="1"/>`}},
+		"hidden columns with an end tag": {
+			book: plain.with(firstSheetPart, "<sheetData>", `<cols><col min="3" max="4" hidden="true"></col></cols><sheetData>`),
+			want: "a,b,q|1,2,x",
+			has:  map[string]string{firstSheetPart: `<col min="3" max="3" width="20"/><col min="4" max="4" hidden="true"/></cols>`}},
+		"style of the column": {book: plain.with(firstSheetPart, "<sheetData>", `<cols><col min="3" max="9" style="5"/></cols><sheetData>`),
+			want: "a,b,q|1,2,x", has: map[string]string{firstSheetPart: `<c r="C2" s="5" `}},
+		"style of the row": {book: plain.with(firstSheetPart, `<row r="2"`, `<row r="2" s="6" customFormat="1"`),
+			want: "a,b,q|1,2,x", has: map[string]string{firstSheetPart: `<c r="C2" s="6" `}},
+		"dimension without a range": {book: plain.with(firstSheetPart, "<sheetData>", `<dimension ref="A1"/><sheetData>`),
+			want: "a,b,q|1,2,x", has: map[string]string{firstSheetPart: `<dimension ref="A1:C2"/>`}},
 		"prefixed elements": {book: bookOf(strings.NewReplacer("</", "</x:", "<", "<x:").Replace(sheetXML("a|1", ""))),
 			want: "a,q|1,x", has: map[string]string{firstSheetPart: `<x:c r="B2" t="inlineStr"><x:is><x:t `}},
 		"number in a date cell": {book: bookOf(sheetXML(`a| s="1"><v>9</v>`, "")), added: Added{Name: "a", Bare: true},

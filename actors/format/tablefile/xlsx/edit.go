@@ -134,7 +134,10 @@ func (e *Editor) editRow(tagLength int, values []Value) {
 		if v.Keep || v.Text == "" && (!exists || cells[0].text == "") {
 			continue
 		}
-		style := 0
+		style := in.style
+		if styles := e.plan.sheet.styles; style == 0 && column < len(styles) {
+			style = styles[column]
+		}
 		if exists {
 			e.xml, copied = append(e.xml, in.record[copied:cells[0].start]...), cells[0].end
 			style, cells = cells[0].style, cells[1:]
@@ -142,7 +145,7 @@ func (e *Editor) editRow(tagLength int, values []Value) {
 		if f := in.book.format(style); v.Type == Number && (f.kind != plainNumber || f.percent) {
 			style = 0 // The old format would display the number as something else.
 		}
-		if in.number == e.plan.sheet.HeaderRow && style == 0 {
+		if in.number == e.plan.sheet.HeaderRow && (style == 0 || !exists && leftStyle != 0) {
 			style = leftStyle
 		}
 		e.xml = e.appendCell(e.xml, in.number, column, style, v)
@@ -173,11 +176,18 @@ func (e *Editor) appendUnshared(b []byte, c cell) []byte {
 func (p *Plan) sheetToken(s *scanner) []byte {
 	switch {
 	case p.added == area{}:
-	case s.is(2, "dimension"), p.filter && s.is(2, "autoFilter"):
+	case s.is(2, "dimension"): // Some programs write "A1". Readers ignore that, but trust a range.
+		a := parseArea(s.attr("ref"))
+		a.top, a.right = max(a.top, 1), max(a.right, p.added.right, len(p.sheet.columns)-1)
+		for _, use := range p.sheet.columns {
+			a.bottom = max(a.bottom, use.content)
+		}
+		return withAttribute(s.raw, "ref", a.String())
+	case p.filter && s.is(2, "autoFilter"):
 		return p.widened(s)
 	case p.filter && (s.is(2, "sortState") || s.is(3, "sortState")) && parseArea(s.attr("ref")).overlaps(p.sheet.filter):
 		return p.widened(s)
-	case s.is(3, "col") && s.selfClosed && (s.flag("hidden") || s.attr("width") == "0"):
+	case s.is(3, "col") && (s.flag("hidden") || s.attr("width") == "0"):
 		return p.unhidden(s)
 	}
 	return s.raw
@@ -201,13 +211,18 @@ func (p *Plan) unhidden(s *scanner) (tags []byte) {
 	if last < left || first > right {
 		return s.raw
 	}
+	hidden := slices.Clone(s.raw)
+	if !s.selfClosed {
+		hidden = append(hidden[:len(hidden)-1], "/>"...)
+		s.skip()
+	}
 	span := func(tag []byte, first, last int) {
 		if first <= last {
 			tags = append(tags, withAttribute(withAttribute(tag, "min", strconv.Itoa(first)), "max", strconv.Itoa(last))...)
 		}
 	}
-	span(s.raw, first, left-1)
-	span(withAttribute(withAttribute(s.raw, "hidden", ""), "width", "20"), max(first, left), min(last, right))
-	span(s.raw, right+1, last)
+	span(hidden, first, left-1)
+	span(withAttribute(withAttribute(hidden, "hidden", ""), "width", "20"), max(first, left), min(last, right))
+	span(hidden, right+1, last)
 	return tags
 }

@@ -36,6 +36,7 @@ type rowParser struct {
 
 	number   int    // of the current row
 	numbered bool   // the row or one of its cells states that number
+	style    int    // of the cells that the current row does not store; 0 leaves it to the column
 	cells    []cell // of the current row, from left to right
 	expanded int64  // bytes that the rows take as texts, so far
 	rowBytes int64  // of the texts in cells
@@ -67,6 +68,9 @@ func (p *rowParser) readRow() bool {
 	p.number, p.cells = atoi(p.attr("r")), p.cells[:0]
 	if p.numbered = p.number != 0; !p.numbered {
 		p.number = previous + 1
+	}
+	if p.style = 0; p.recording && p.flag("customFormat") { // Only an edit needs it.
+		p.style = atoi(p.attr("s"))
 	}
 	for p.within(3) {
 		if p.is(4, "c") {

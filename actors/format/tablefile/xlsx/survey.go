@@ -11,6 +11,7 @@ import (
 type survey struct {
 	sample   []rowShape
 	columns  []columnUse
+	styles   []int  // of the cells that are not stored, by column
 	merges   []area // sorted by their first row
 	arrays   []area
 	filter   area
@@ -51,6 +52,13 @@ func (s *Sheet) readSurvey() error {
 		switch {
 		case p.atRow() && p.readRow():
 			s.surveyRow(p)
+		case p.is(3, "col"):
+			first, last, style := atoi(p.attr("min")), min(atoi(p.attr("max")), ColumnsMax), atoi(p.attr("style")) // from 1
+			for len(s.styles) < last {
+				if s.styles = append(s.styles, 0); len(s.styles) >= first {
+					s.styles[len(s.styles)-1] = style
+				}
+			}
 		case p.is(2, "autoFilter"):
 			s.filter = parseArea(p.attr("ref"))
 		case p.is(3, "mergeCell"):
