@@ -398,6 +398,23 @@ func TestOldValuesOfFormulasAreReported(t *testing.T) {
 	}
 }
 
+func TestCopiedPartsHaveNoOldZip64Fields(t *testing.T) {
+	const zip64Field = "\x01\x00\x08\x00oldplace"
+	var in bytes.Buffer
+	z := zip.NewWriter(&in)
+	book := bookOf(sheetXML("a|1", ""))
+	for name, content := range book {
+		w, err := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Extra: []byte(zip64Field)})
+		require.NoError(t, err)
+		_, err = io.WriteString(w, content)
+		require.NoError(t, err)
+	}
+	require.NoError(t, z.Close())
+	out, _ := fillBook(t, in.Bytes(), "", Added{Name: "q"}, "x")
+	require.NotContains(t, string(out), zip64Field)
+	require.Equal(t, book[workbookPart], unpackBook(t, out)[workbookPart])
+}
+
 func TestWorkbookFitsItsExtension(t *testing.T) {
 	plain := bookOf(sheetXML("a|1", ""))
 	template := plain.with(typesPart, "sheet.main", "template.main")

@@ -28,7 +28,7 @@ func (p *Plan) copyParts(z *zip.Writer, parts []*zip.File) error {
 		case strings.HasSuffix(part.Name, "/"):
 			_, err = createLike(z, part)
 		case rewrite == nil:
-			err = z.Copy(part)
+			err = copyPacked(z, part)
 		default:
 			err = p.rewritePart(z, part, rewrite)
 		}
@@ -37,6 +37,15 @@ func (p *Plan) copyParts(z *zip.Writer, parts []*zip.File) error {
 		}
 	}
 	return nil
+}
+
+// copyPacked is z.Copy without the extra fields. A Zip64 field would contradict the new headers,
+// and has the offset of the part in the old archive.
+func copyPacked(z *zip.Writer, part *zip.File) error {
+	const deflateVersion = 20 // of the zip format; Zip64 has 45
+	plain := *part
+	plain.Extra, plain.ReaderVersion = nil, deflateVersion
+	return z.Copy(&plain)
 }
 
 func createLike(z *zip.Writer, part *zip.File) (io.Writer, error) {
