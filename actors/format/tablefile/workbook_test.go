@@ -184,7 +184,9 @@ func TestWorkbookIsRead(t *testing.T) {
 	}{
 		"date":      {book: dated, want: "d|1931-04-03"},
 		"1904 date": {book: dated.with(workbookPart, "<sheets>", `<workbookPr date1904="true"/><sheets>`), want: "d|1935-04-04"},
-		"ISO date":  {book: bookOf(sheetXML(`d| s="1" t="d"><v>2024-02-29T00:00:00Z</v>`, "")), want: "d|2024-02-29"},
+		"style with a fallback": {book: dated.with("xl/styles.xml", "<xf/>",
+			"<mc:AlternateContent><mc:Choice><xf/></mc:Choice><mc:Fallback><xf/></mc:Fallback></mc:AlternateContent>"), want: "d|1931-04-03"},
+		"ISO date": {book: bookOf(sheetXML(`d| s="1" t="d"><v>2024-02-29T00:00:00Z</v>`, "")), want: "d|2024-02-29"},
 		"types": {book: bookOf(sheetXML(`a,b,c| t="b"><v>0</v>, t="e"><v>#N/A</v>, t="str"><f>x</f><v>x_x000A_&#233;</v>`, "")),
 			want: "a,b,c|FALSE,#N/A,x\né"},
 		"rich text": {book: bookOf(sheetXML(`a| t="s"><v>1</v>`, "")).

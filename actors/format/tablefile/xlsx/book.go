@@ -124,7 +124,9 @@ func (b *Book) readFormats(styles *zip.File) error {
 			f := parseFormat(s.attr("formatCode"))
 			formats[atoi(s.attr("numFmtId"))] = &f
 			codes++
-		case section == "cellXfs" && s.is(3, "xf"):
+		case s.is(4, "Choice"): // Hancom Office writes a style twice, as a choice and as a fallback.
+			s.skip()
+		case section == "cellXfs" && string(s.name) == "xf":
 			ids = append(ids, atoi(s.attr("numFmtId")))
 		}
 		if codes > codesMax || len(ids) > listMax {
