@@ -185,7 +185,8 @@ func TestWorkbookIsRead(t *testing.T) {
 		"date":      {book: dated, want: "d|1931-04-03"},
 		"1904 date": {book: dated.with(workbookPart, "<sheets>", `<workbookPr date1904="true"/><sheets>`), want: "d|1935-04-04"},
 		"style with a fallback": {book: dated.with("xl/styles.xml", "<xf/>",
-			"<mc:AlternateContent><mc:Choice><xf/></mc:Choice><mc:Fallback><xf/></mc:Fallback></mc:AlternateContent>"), want: "d|1931-04-03"},
+			"<mc:AlternateContent><mc:Choice><xf/></mc:Choice><mc:Fallback><xf/></mc:Fallback></mc:AlternateContent>"),
+			want: "d|1931-04-03"},
 		"ISO date": {book: bookOf(sheetXML(`d| s="1" t="d"><v>2024-02-29T00:00:00Z</v>`, "")), want: "d|2024-02-29"},
 		"types": {book: bookOf(sheetXML(`a,b,c| t="b"><v>0</v>, t="e"><v>#N/A</v>, t="str"><f>x</f><v>x_x000A_&#233;</v>`, "")),
 			want: "a,b,c|FALSE,#N/A,x\né"},
@@ -470,11 +471,11 @@ func TestLongAnswerInAWorkbookIsReported(t *testing.T) {
 }
 
 func TestNewWorkbookKeepsTextsThatLookLikeNumbers(t *testing.T) {
-	const cells = "007,1.50,NaN,+Inf,1e3,-0,12345678901234567,0.0000000001,-1.5"
+	const cells = "007,1.50,NaN,+Inf,1e3,-0,12345678901234567,0.0000000001,-122.419415501234"
 	out, _ := fillBook(t, []byte("a,b,c,d,e,f,g,h,i\n"+cells+"\n"), "", Added{Name: "q"}, "")
 	table, _ := bookText(t, out, Options{})
 	require.Equal(t, "a,b,c,d,e,f,g,h,i,q|"+cells, table)
-	require.Equal(t, 1, strings.Count(unpackBook(t, out)[firstSheetPart], "<v>"), "only -1.5 is a number")
+	require.Equal(t, 1, strings.Count(unpackBook(t, out)[firstSheetPart], "<v>"), "only the last cell is a number")
 }
 
 // fullDisk fails after a number of bytes.

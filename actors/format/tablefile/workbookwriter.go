@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/format/tablefile/xlsx"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -129,7 +130,7 @@ func answerCell(text string, bare bool) xlsx.Value {
 	case !bare:
 	case text == "true" || text == "false":
 		v.Type = xlsx.Boolean
-	case len(text) <= xlsx.DigitsMax && jsonNumber.MatchString(text):
+	case fewDigits(text) && jsonNumber.MatchString(text):
 		if n, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(n) < 1e308 {
 			v.Type = xlsx.Number
 		}
@@ -140,9 +141,16 @@ func answerCell(text string, bare bool) xlsx.Value {
 // isPlainNumber reports whether a text is a number that is read back as the same text, unlike
 // "007" and "1.50".
 func isPlainNumber(text string) bool {
-	if text == "" || len(text) > xlsx.DigitsMax || text == "-0" || text[len(text)-1] < '0' || text[len(text)-1] > '9' {
+	if text == "" || !fewDigits(text) || text == "-0" || text[len(text)-1] < '0' || text[len(text)-1] > '9' {
 		return false
 	}
 	n, err := strconv.ParseFloat(text, 64)
 	return err == nil && strconv.FormatFloat(n, 'f', -1, 64) == text && (n == 0 || math.Abs(n) >= 1e-9)
+}
+
+// fewDigits reports whether Excel keeps all digits of a number. The sign, the point and leading
+// zeros do not count.
+func fewDigits(number string) bool {
+	digits := strings.TrimLeft(number, "-0.")
+	return len(digits)-strings.Count(digits, ".") <= xlsx.DigitsMax
 }

@@ -63,8 +63,8 @@ func guessHeader(rows []rowShape) int {
 			return i
 		}
 	}
-	// Half of the names may be missing above a row with numbers. A single text is a title, unless it
-	// starts further right: pandas leaves the cell above its index empty.
+	// Half of the names may be missing above a row with numbers. A single text is a title, unless
+	// it starts further right: pandas leaves the cell above its index empty.
 	if at > start && rows[at].numeric {
 		if above := rows[at-1]; !above.numeric && (above.filled > 1 || above.first > rows[at].first) && 2*above.filled >= typical {
 			return at - 1
