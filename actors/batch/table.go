@@ -20,7 +20,7 @@ type Table struct {
 	Model     string     `json:"model,omitempty" required:"false" doc:"Default: the default model."`
 	System    string     `json:"system,omitempty" required:"false" doc:"System message of each question."`
 	Rows      int        `json:"rows,omitempty" required:"false" minimum:"0" doc:"Ask only about the first rows that have a question, as a preview. 0: all."`
-	Sheet     string     `json:"sheet,omitempty" required:"false" doc:"Sheet of a workbook. Default: the first one."`
+	Sheet     string     `json:"sheet,omitempty" required:"false" doc:"Sheet of a workbook. Default: the first visible one with text."`
 	Encoding  string     `json:"encoding,omitempty" required:"false" doc:"Character set of a text file, like gb18030. Default: it is detected."`
 	HeaderRow int        `json:"header_row,omitempty" required:"false" minimum:"0" doc:"Row with the column names, from 1. Default: a guess."`
 	NoHeader  bool       `json:"no_header,omitempty" required:"false" doc:"The first row is data. The columns are column_1, column_2 and so on."`
