@@ -55,7 +55,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.StringVar(&f.job.System, "system", "", "system `message` of each question")
 	flags.IntVar(&f.sample, "sample", 0, "ask only about the first `N` rows, show the answers, and estimate the whole table")
 	flags.BoolVar(&f.job.Fresh, "fresh", false, "ask every question again, also if an earlier run has its answer")
-	flags.StringVar(&f.job.Options.Sheet, "sheet", "", "`name` of the sheet in a workbook (default: the first one)")
+	flags.StringVar(&f.job.Options.Sheet, "sheet", "", "`name` of the sheet in a workbook (default: the first visible one with text)")
 	flags.StringVar(&f.job.Options.Encoding, "encoding", "", "`character set` of a text file, like gb18030 (default: it is detected)")
 	flags.IntVar(&f.job.Options.HeaderRow, "header-row", 0, "the column names are in row `N`, counted from 1 (default: a guess)")
 	flags.BoolVar(&f.job.Options.NoHeader, "no-header", false, "the first row is data; the columns are column_1, column_2 and so on")

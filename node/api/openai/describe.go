@@ -111,7 +111,7 @@ func (s scribe) batches() {
 	lowest, highest := 0.0, float64(batch.PreviewMax)
 	s.add("file-table", "GET", "/v1/files/{id}/table", "Get the columns and the first rows of a table", nil, s.of(batch.Preview{}), named("file"),
 		query("rows", "Number of rows.", &huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batch.PreviewRows}),
-		query("sheet", "Sheet of a workbook. Default: the first one.", text),
+		query("sheet", "Sheet of a workbook. Default: the first visible one with text.", text),
 		query("encoding", "Character set of a text file. Default: it is detected.", text),
 		query("header_row", "Row with the column names, from 1. Default: a guess.", &huma.Schema{Type: "integer", Minimum: &lowest}),
 		query("no_header", "The first row is data.", &huma.Schema{Type: "boolean"}))
