@@ -145,7 +145,7 @@ func (c *converter) applyArrowType(f arrowTable, zones map[string]*time.Location
 		units := []time.Duration{time.Second, time.Millisecond, time.Microsecond, time.Nanosecond}
 		c.kind, c.unit = logicalDuration, units[f.follow(f.slot(fieldType)).number(durationUnit, 1)]
 	case kind == arrowInteger && c.physical == typeInt64 && string(f.extension("name")) == "pandas.period":
-		c.kind, c.period = logicalPeriod, periods[stringMember(f.extension("metadata"), "freq")]
+		c.kind, c.frequency = logicalPeriod, stringMember(f.extension("metadata"), "freq")
 	case kind == arrowTime: // Arrow's times have no zone, although some versions mark them as UTC.
 		c.utc = false
 	case kind == arrowTimestamp && (c.utc || c.physical == typeInt96):

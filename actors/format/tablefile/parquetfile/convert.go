@@ -20,9 +20,9 @@ import (
 // converter turns the stored values of a leaf into the text that a person means.
 type converter struct {
 	logicalType
-	physical int
-	zone     *time.Location       // in which timestamps are shown; nil: UTC
-	period   func(n int64) string // shows a period of pandas; nil: its frequency is not known
+	physical  int
+	zone      *time.Location // in which timestamps are shown; nil: UTC
+	frequency string         // of a period of pandas
 }
 
 const (
@@ -52,8 +52,8 @@ func (c *converter) appendText(out, v []byte) (result []byte, isJSON bool) {
 	case logicalDuration:
 		return appendDuration(out, signed(v), c.unit), false
 	case logicalPeriod:
-		if c.period != nil {
-			return append(out, c.period(signed(v))...), false
+		if period := periods[c.frequency]; period != nil {
+			return append(out, period(signed(v))...), false
 		}
 	case logicalInterval:
 		millis := littleEndian(v[8:])

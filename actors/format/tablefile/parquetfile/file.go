@@ -13,6 +13,7 @@ type file struct {
 	dataEnd int64 // the offset of the footer
 	footer  record
 	schema  *schema
+	rows    int64
 }
 
 // chunk is the data of one leaf column in one row group.
@@ -97,18 +98,18 @@ func (f *file) checkGroups() error {
 	if f.schema.pathBytes > footerMax/int64(max(1, f.footer.get(fileGroups).list().size)) {
 		return damaged("the names of its columns do not fit into its footer")
 	}
-	var bytes, rows int64
+	var bytes int64
 	for item := range f.footer.get(fileGroups).items() {
 		group := item.record()
 		n, chunks := group.get(groupRows).int(), group.get(groupChunks).list()
-		validRows := group.get(groupRows).present() && n >= 0 && n <= math.MaxInt64-rows
+		validRows := group.get(groupRows).present() && n >= 0 && n <= math.MaxInt64-f.rows
 		if !validRows || len(group) > editedFieldsMax || n > 0 && chunks.size != len(f.schema.leaves) {
 			return damaged("a row group does not fit the schema")
 		}
 		if n == 0 {
 			continue
 		}
-		rows += n
+		f.rows += n
 		for _, leaf := range f.schema.leaves {
 			c, err := f.chunk(chunks.pop(), leaf)
 			if err != nil {
@@ -119,8 +120,8 @@ func (f *file) checkGroups() error {
 			}
 		}
 	}
-	if declared := f.footer.get(fileRows).int(); declared > rows { // Some writers declare 0.
-		return damaged("its footer says %d rows, but its row groups have %d", declared, rows)
+	if declared := f.footer.get(fileRows).int(); declared > f.rows { // Some writers declare 0.
+		return damaged("its footer says %d rows, but its row groups have %d", declared, f.rows)
 	}
 	return nil
 }
@@ -156,4 +157,17 @@ func (f *file) keyValue(key string) []byte {
 		}
 	}
 	return nil
+}
+
+// converters returns a converter for each leaf, from the schema and from the metadata.
+func (f *file) converters() []converter {
+	converters := make([]converter, len(f.schema.leaves))
+	for i, leaf := range f.schema.leaves {
+		if converters[i].physical = leaf.physical; leaf.logical.fits(leaf.physical, leaf.width) {
+			converters[i].logicalType = leaf.logical
+		}
+	}
+	applyArrowTypes(f.keyValue(arrowKey), converters)
+	applyGeoTypes(f.keyValue(geoKey), f.schema.root.children, converters)
+	return converters
 }

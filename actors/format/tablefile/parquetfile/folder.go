@@ -26,24 +26,61 @@ func OpenFolder(dir string, limits Limits, note func(format string, args ...any)
 		return nil, named(err, dir)
 	}
 	t := &table{limits: limits}
-	for _, p := range paths {
-		t.parts = append(t.parts, part{name: filepath.Join(dir, filepath.FromSlash(p))})
+	closer, err := t.addParts(dir, paths)
+	if err == nil {
+		err = named(t.setPartitions(), dir)
 	}
-	var closer io.Closer
-	if t.first, closer, err = openPath(t.parts[0].name, limits); err != nil {
+	if err != nil {
+		if closer != nil {
+			_ = closer.Close() // It was only read.
+		}
 		return nil, err
-	}
-	err = named(t.setPartitions(paths), dir)
-	for all := (groupCursor{table: t}); err == nil; { // A part that does not fit is refused now.
-		t.groupBytes += int64(len(all.groups.raw))
-		err = all.nextPart()
-	}
-	if !errors.Is(err, io.EOF) {
-		return nil, errors.Join(err, closer.Close())
 	}
 	r := newReader(t, note)
 	r.closer = closer
 	return r, nil
+}
+
+// addParts refuses the parts that do not fit the first one, which stays open, also after an error.
+// It omits parts without rows, because pandas and Dask do not know the types of their columns.
+func (t *table) addParts(dir string, paths []string) (first io.Closer, err error) {
+	var converters []converter
+	for i, p := range paths {
+		name := filepath.Join(dir, filepath.FromSlash(p))
+		f, closer, err := openPath(name, t.limits)
+		if err != nil {
+			return first, err
+		}
+		if f.rows > 0 || t.first == nil && i == len(paths)-1 {
+			t.parts = append(t.parts, part{name: name, path: p})
+			t.rows, t.groupBytes = t.rows+f.rows, t.groupBytes+int64(len(f.footer.get(fileGroups).raw))
+			if t.first == nil {
+				t.first, first, converters = f, closer, f.converters()
+				continue
+			}
+			err = named(t.checkPart(f, converters), name)
+		}
+		if err := cmp.Or(err, closer.Close()); err != nil {
+			return first, err
+		}
+	}
+	return first, nil
+}
+
+// checkPart refuses a part with other columns or types. The unit of a duration and the frequency
+// of a period are only in the Arrow schema, so it also compares the converters.
+func (t *table) checkPart(f *file, converters []converter) error {
+	order, err := t.leafOrder(f)
+	if err != nil {
+		return err
+	}
+	own := f.converters()
+	for i, want := range converters {
+		if c := own[order[i]]; c.kind != want.kind || c.unit != want.unit || c.frequency != want.frequency {
+			return refused(sameSchema, "the column %.100q has another type or unit than in %s", t.first.schema.leaves[i].path(), t.parts[0].name)
+		}
+	}
+	return nil
 }
 
 func unreadable(err error) error {
@@ -145,11 +182,11 @@ func isPart(root fs.FS, p string) (bool, error) {
 
 // setPartitions reads the columns in the paths of the parts. A column that the files have too is
 // read from the files.
-func (t *table) setPartitions(paths []string) error {
+func (t *table) setPartitions() error {
 	var keys []string
-	for i, p := range paths {
+	for i, p := range t.parts {
 		var names []string
-		for segment := range strings.SplitSeq(path.Dir(p), "/") {
+		for segment := range strings.SplitSeq(path.Dir(p.path), "/") {
 			key, v, ok := strings.Cut(segment, "=")
 			key, v = unescape(key), unescape(v)
 			if !ok || key == "" || slices.ContainsFunc(t.fields(), func(n *node) bool { return n.name == key }) {
@@ -165,7 +202,7 @@ func (t *table) setPartitions(paths []string) error {
 		}
 		if !slices.Equal(names, keys) {
 			return refused("move the files that do not belong to the table out of the folder",
-				"%s is partitioned by %q, but %s by %q", paths[0], keys, p, names)
+				"%s is partitioned by %q, but %s by %q", t.parts[0].path, keys, p.path, names)
 		}
 	}
 	for i, key := range keys {

@@ -1,6 +1,7 @@
 package parquetfile
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -39,6 +40,7 @@ func TestFolderOfParts(t *testing.T) {
 		"_temporary/0/part-0.parquet":                partOf(50, "a", "b"),
 		"year=9/zip=007/.part-2.parquet.crc":         {1},
 		"_SUCCESS":                                   nil,
+		"0.parquet":                                  testFile{fields: []record{leafOf("a", optional, typeInt32, annotated(logicalNull))}}.bytes(),
 		"_metadata":                                  partOf(60, "a", "b"),
 		"README.md":                                  []byte("Reviews"),
 	}), testLimits, all.add)
@@ -59,15 +61,23 @@ func TestFolderOfParts(t *testing.T) {
 }
 
 func TestFoldersThatAreRefused(t *testing.T) {
-	v := partOf(1, "v")
+	v, int16Part := partOf(1, "v"), oneValue(typeInt32, le(4, 1), converted(16)).bytes()
+	integer := func(bits byte) []byte {
+		width, signed := field{1, value{kindByte, []byte{bits}}}, field{2, value{kind: kindTrue}}
+		return oneValue(typeInt32, le(4, 1), annotated(logicalInteger, width, signed)).bytes()
+	}
+	withoutArrow := bytes.ReplaceAll(sample(t, "pandas"), []byte(arrowKey), []byte("OTHER:schema"))
 	for want, files := range map[string]map[string][]byte{
-		"a folder without Parquet files":         {"_SUCCESS": nil, "a.csv": []byte("a,b")},
-		"Delta Lake":                             {"1.parquet": v, "_delta_log/0.json": nil},
-		`2.parquet: lacks the column "v"`:        {"1.parquet": v, "2.parquet": partOf(1, "w")},
-		`2.parquet: has the column "w"`:          {"1.parquet": v, "2.parquet": partOf(1, "v", "w")},
-		`"v" has another type`:                   {"1.parquet": v, "2.parquet": oneValue(typeInt32, le(4, 1), converted(6)).bytes()},
-		"2.parquet: the Parquet file is damaged": {"1.parquet": v, "2.parquet": v[:9]},
-		`is partitioned by ["k"]`:                {"k=1/1.parquet": v, "out.parquet": v},
+		"a folder without Parquet files":             {"_SUCCESS": nil, "a.csv": []byte("a,b")},
+		"Delta Lake":                                 {"1.parquet": v, "_delta_log/0.json": nil},
+		`2.parquet: lacks the column "v"`:            {"1.parquet": v, "2.parquet": partOf(1, "w")},
+		`2.parquet: has the column "w"`:              {"1.parquet": v, "2.parquet": partOf(1, "v", "w")},
+		`"v" has another type`:                       {"1.parquet": v, "2.parquet": oneValue(typeInt32, le(4, 1), converted(6)).bytes()},
+		"2.parquet: the Parquet file is damaged":     {"1.parquet": v, "2.parquet": v[:9]},
+		`3.parquet: the column "v" has another type`: {"1.parquet": v, "2.parquet": integer(32), "3.parquet": integer(8)},
+		`4.parquet: the column "v" has another type`: {"1.parquet": integer(16), "2.parquet": int16Part, "4.parquet": integer(8)},
+		`"took" has another type or unit`:            {"1.parquet": sample(t, "pandas"), "2.parquet": withoutArrow},
+		`is partitioned by ["k"]`:                    {"k=1/1.parquet": v, "out.parquet": v},
 	} {
 		_, err := OpenFolder(folderOf(t, files), testLimits, new(notes).add)
 		require.ErrorContains(t, err, want)

@@ -9,6 +9,7 @@ type logicalType struct {
 	unit             time.Duration // of a time, a timestamp or a duration
 	utc              bool          // a time or a timestamp is in UTC, and not a local one
 	unsigned         bool
+	narrowBits       int // of an integer with fewer bits than its physical type; readers cut values to them
 }
 
 // convertedTypes has the meaning of each ConvertedType, the annotation of older writers.
@@ -17,7 +18,8 @@ var convertedTypes = map[int64]logicalType{
 	5: {kind: logicalDecimal}, 6: {kind: logicalDate},
 	7: {kind: logicalTime, unit: time.Millisecond}, 8: {kind: logicalTime, unit: time.Microsecond},
 	9: {kind: logicalTimestamp, unit: time.Millisecond, utc: true}, 10: {kind: logicalTimestamp, unit: time.Microsecond, utc: true},
-	11: {unsigned: true}, 12: {unsigned: true}, 13: {unsigned: true}, 14: {unsigned: true},
+	11: {unsigned: true, narrowBits: 8}, 12: {unsigned: true, narrowBits: 16}, 13: {unsigned: true}, 14: {unsigned: true},
+	15: {narrowBits: 8}, 16: {narrowBits: 16},
 	19: {kind: logicalJSON}, 20: {kind: logicalBSON}, 21: {kind: logicalInterval},
 }
 
@@ -42,6 +44,9 @@ func logicalTypeOf(element record) logicalType {
 		t.utc, t.unit = arguments.get(1).kind == kindTrue, timeUnits[arguments.get(2).member().id]
 	case logicalInteger:
 		t = logicalType{unsigned: arguments.get(2).kind == kindFalse}
+		if bits := arguments.get(1); bits.kind == kindByte && bits.raw[0] < 32 {
+			t.narrowBits = int(bits.raw[0])
+		}
 	}
 	return t
 }

@@ -30,26 +30,19 @@ func Open(r io.ReaderAt, size int64, name string, limits Limits, note func(forma
 	if err != nil {
 		return nil, named(err, name)
 	}
-	return newReader(&table{limits: limits, first: f, parts: []part{{name: name}}}, note), nil
+	return newReader(&table{limits: limits, first: f, rows: f.rows, parts: []part{{name: name}}}, note), nil
 }
 
 func newReader(t *table, note func(format string, args ...any)) *Reader {
-	leaves := t.first.schema.leaves
-	converters := make([]converter, len(leaves))
-	for i, leaf := range leaves {
-		converters[i] = converter{logicalType: leaf.logical, physical: leaf.physical}
+	converters := t.first.converters()
+	for i, leaf := range t.first.schema.leaves {
 		if !leaf.logical.fits(leaf.physical, leaf.width) {
-			converters[i].logicalType = logicalType{}
 			note("the column %.100q has an unknown Parquet type: its stored values are used as they are", leaf.path())
 		}
-	}
-	applyArrowTypes(t.first.keyValue(arrowKey), converters)
-	for i, c := range converters {
-		if c.kind == logicalPeriod && c.period == nil {
-			note("the periods in the column %.100q are read as numbers: convert them with to_timestamp() in pandas", leaves[i].path())
+		if c := converters[i]; c.kind == logicalPeriod && periods[c.frequency] == nil {
+			note("the periods in the column %.100q are read as numbers: convert them with to_timestamp() in pandas", leaf.path())
 		}
 	}
-	applyGeoTypes(t.first.keyValue(geoKey), t.fields(), converters)
 	return &Reader{table: t, groups: groupCursor{table: t}, builder: rowBuilder{converters: converters, bytesMax: t.limits.RowBytes}}
 }
 

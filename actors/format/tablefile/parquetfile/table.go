@@ -12,12 +12,14 @@ type table struct {
 	first      *file // gives the schema and the metadata
 	parts      []part
 	partitions []partition
+	rows       int64
 	groupBytes int64 // that the row groups take in the footers of a folder
 }
 
 // part is one file of a table.
 type part struct {
 	name   string   // for errors; of a part in a folder, it is the path
+	path   string   // below the folder, with slashes
 	values []string // for each partition; "" is null
 }
 
@@ -104,9 +106,10 @@ func (c *groupCursor) close() error {
 	return closer.Close()
 }
 
+const sameSchema = "use one part at a time, or write all parts with the same schema"
+
 // leafOrder returns the position in f of each leaf of the table. It refuses other columns or types.
 func (t *table) leafOrder(f *file) (order []int, err error) {
-	const remedy = "use one part at a time, or write all parts with the same schema"
 	byName := map[string][]*node{}
 	for _, n := range f.schema.root.children {
 		byName[n.name] = append(byName[n.name], n)
@@ -114,10 +117,10 @@ func (t *table) leafOrder(f *file) (order []int, err error) {
 	for _, want := range t.fields() {
 		found := byName[want.name]
 		if len(found) == 0 {
-			return nil, refused(remedy, "lacks the column %.100q, which %s has", want.name, t.parts[0].name)
+			return nil, refused(sameSchema, "lacks the column %.100q, which %s has", want.name, t.parts[0].name)
 		}
 		if !want.sameType(found[0]) {
-			return nil, refused(remedy, "the column %.100q has another type or nullability than in %s", want.name, t.parts[0].name)
+			return nil, refused(sameSchema, "the column %.100q has another type or nullability than in %s", want.name, t.parts[0].name)
 		}
 		for leaf := found[0].firstLeaf; leaf < found[0].endLeaf; leaf++ {
 			order = append(order, leaf)
@@ -126,7 +129,7 @@ func (t *table) leafOrder(f *file) (order []int, err error) {
 	}
 	for _, n := range f.schema.root.children {
 		if len(byName[n.name]) > 0 {
-			return nil, refused(remedy, "has the column %.100q, which %s lacks", n.name, t.parts[0].name)
+			return nil, refused(sameSchema, "has the column %.100q, which %s lacks", n.name, t.parts[0].name)
 		}
 	}
 	return order, nil
