@@ -28,15 +28,18 @@ const (
 	schemaMetadata = 2
 	schemaFeatures = 3
 
-	fieldName     = 0
-	fieldNullable = 1
-	fieldTypeKind = 2
-	fieldType     = 3
-	fieldChildren = 5
-	fieldMetadata = 6
+	fieldName       = 0
+	fieldNullable   = 1
+	fieldTypeKind   = 2
+	fieldType       = 3
+	fieldDictionary = 4
+	fieldChildren   = 5
+	fieldMetadata   = 6
 
 	arrowPairKey   = 0
 	arrowPairValue = 1
+
+	dictionaryIndexType = 1
 
 	durationUnit  = 0
 	timestampZone = 1
@@ -195,6 +198,9 @@ func editArrowSchema(stored []byte, e *edit) (result []byte) {
 		if len(old) != e.fields {
 			return
 		}
+		if e.merged {
+			widenCategories(old)
+		}
 		b := flatbuffers.NewBuilder(len(message.Bytes))
 		b.Prep(8, len(message.Bytes))
 		oldStart := b.CreateByteVector(message.Bytes) - flatbuffers.SizeUOffsetT // Offsets count from the end.
@@ -233,6 +239,23 @@ func editArrowSchema(stored []byte, e *edit) (result []byte) {
 		result = finishArrowMessage(b, b.EndObject(), message.number(messageVersion, 0))
 	})
 	return result
+}
+
+// widenCategories gives the codes of categorical fields at least 32 bits. pandas takes the fewest
+// bits for the categories of one part, and pyarrow fails if all parts together have more. Polars,
+// whose codes are unsigned, does not choose them by part.
+func widenCategories(fields []arrowTable) {
+	for _, f := range fields {
+		if f.slot(fieldDictionary) == 0 {
+			continue
+		}
+		if dictionary := f.follow(f.slot(fieldDictionary)); dictionary.slot(dictionaryIndexType) != 0 {
+			codes := dictionary.follow(dictionary.slot(dictionaryIndexType))
+			if codes.number(integerSigned, 0) != 0 && codes.number(integerBits, 32) < 32 {
+				codes.MutateInt32(codes.slot(integerBits), 32)
+			}
+		}
+	}
 }
 
 func buildArrowField(b *flatbuffers.Builder, c change) flatbuffers.UOffsetT {

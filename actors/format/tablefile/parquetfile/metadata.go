@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +16,9 @@ type edit struct {
 	fields  int // top-level fields of the source
 	changes []change
 	rows    int64 // of the output
+
+	sourceRows int64
+	merged     bool // the output joins several parts, and has the metadata of the first one
 }
 
 // change is a column of an output that the source's files lack, or that replaces one of theirs.
@@ -24,14 +28,17 @@ type change struct {
 	integer  bool // otherwise it is a text
 }
 
-// geoKey names the metadata of GeoParquet.
-const geoKey = "geo"
+// Keys of the metadata of pandas and of GeoParquet.
+const (
+	pandasKey = "pandas"
+	geoKey    = "geo"
+)
 
 // jsonEditors has the keys under which programs store a schema as JSON. These programs would hide
 // a new column, or fail, if their schema did not have it. An editor returns the new value, or nil
 // to remove the key. It leaves a value that it does not understand as it is.
 var jsonEditors = map[string]func(e *edit, stored []byte) []byte{
-	"pandas": (*edit).pandas,
+	pandasKey: (*edit).pandas,
 	"org.apache.spark.sql.parquet.row.metadata": (*edit).spark,
 	"parquet.avro.schema":                       (*edit).avro,
 	"avro.schema":                               (*edit).avro,
@@ -74,23 +81,33 @@ func (c change) pick(ifText, ifInteger string) string {
 	return ifText
 }
 
-func (e *edit) pandas(stored []byte) []byte {
-	// The labels of the columns of a DataFrame may be numbers or dates, and may have several
-	// levels. pandas converts all names to the type of the labels, which must now hold a text.
-	levels := 0
-	stored = editItems(stored, "column_indexes", func(items [][]byte) [][]byte {
+// pandasLabels returns the metadata with the type that the column labels of the output need, and
+// their number of levels. The labels of a DataFrame may be numbers or dates. pandas converts all
+// names to that type, and fails on the name of a new column.
+func (e *edit) pandasLabels(stored []byte) (result []byte, levels int, changed bool) {
+	adds := slices.ContainsFunc(e.changes, func(c change) bool { return c.position >= e.fields })
+	result = editItems(stored, "column_indexes", func(items [][]byte) [][]byte {
 		levels = len(items)
 		for i, item := range items {
-			if kind := stringMember(item, "pandas_type"); !slices.Contains([]string{"unicode", "string", "object", "bytes"}, kind) {
+			if adds && !slices.Contains([]string{"unicode", "string", "object", "bytes"}, stringMember(item, "pandas_type")) {
 				items[i] = setMember(setMember(setMember(item, "pandas_type", `"unicode"`), "numpy_type", `"object"`), "metadata", "null")
+				changed = true
 			}
 		}
 		return items
 	})
+	return result, levels, changed
+}
+
+func (e *edit) pandas(stored []byte) []byte {
+	stored, levels, _ := e.pandasLabels(stored)
 	stored = editItems(stored, "index_columns", func(items [][]byte) [][]byte {
-		for i, item := range items { // An index that is a range must have the length of the table.
-			var r struct{ Start, Step int64 }
-			if stringMember(item, "kind") == "range" && json.Unmarshal(item, &r) == nil {
+		// An index that is a range must have the length of the table. Readers ignore one that has
+		// another length, so that one must not become valid.
+		for i, item := range items {
+			var r struct{ Start, Stop, Step int64 }
+			if stringMember(item, "kind") == "range" && json.Unmarshal(item, &r) == nil &&
+				math.Ceil(float64(r.Stop-r.Start)/float64(r.Step)) == float64(e.sourceRows) {
 				items[i] = setMember(item, "stop", strconv.FormatInt(r.Start+e.rows*r.Step, 10))
 			}
 		}
@@ -139,13 +156,24 @@ func (e *edit) huggingFace(stored []byte) []byte {
 	return setMember(stored, "info", string(setMember(info, "features", string(features))))
 }
 
-// geo removes the metadata of GeoParquet if a text replaces a geometry.
+// geo removes the metadata of GeoParquet if a text replaces a geometry. The extent and the types of
+// the geometries in one part are not those of all parts, and readers filter by them.
 func (e *edit) geo(stored []byte) []byte {
 	columns := geoColumns(stored)
 	if slices.ContainsFunc(e.changes, func(c change) bool { return columns[c.name].Encoding != "" }) {
 		return nil
 	}
-	return stored
+	var all map[string]map[string]json.RawMessage
+	if !e.merged || json.Unmarshal(member(stored, "columns"), &all) != nil {
+		return stored
+	}
+	for _, column := range all {
+		if delete(column, "bbox"); column["geometry_types"] != nil {
+			column["geometry_types"] = json.RawMessage("[]") // They are not known.
+		}
+	}
+	edited, _ := json.Marshal(all) // It was decoded from JSON.
+	return setMember(stored, "columns", string(edited))
 }
 
 func geoColumns(stored []byte) map[string]struct{ Encoding string } {

@@ -14,6 +14,7 @@ type Reader struct {
 	left    int64 // rows of the group
 	builder rowBuilder
 	ends    []int // of the cells in builder.out
+	note    func(format string, args ...any)
 	err     error
 }
 
@@ -43,7 +44,8 @@ func newReader(t *table, note func(format string, args ...any)) *Reader {
 			note("the periods in the column %.100q are read as numbers: convert them with to_timestamp() in pandas", leaf.path())
 		}
 	}
-	return &Reader{table: t, groups: groupCursor{table: t}, builder: rowBuilder{converters: converters, bytesMax: t.limits.RowBytes}}
+	builder := rowBuilder{converters: converters, bytesMax: t.limits.RowBytes}
+	return &Reader{table: t, groups: groupCursor{table: t}, builder: builder, note: note}
 }
 
 // Columns returns the names of the top-level fields, and then those of the partitions.

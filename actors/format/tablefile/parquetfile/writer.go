@@ -63,7 +63,7 @@ func NewWriter(w io.Writer, source *Reader, columns []Column, dir string) *Write
 	var names []string
 	if source != nil {
 		p.source, p.cursor, names = source.table, groupCursor{table: source.table}, source.Columns()
-		p.edit.fields = len(p.source.fields())
+		p.edit = edit{fields: len(p.source.fields()), sourceRows: p.source.rows, merged: len(p.source.parts) > 1}
 	}
 	root := &node{}
 	for i, c := range columns {
@@ -80,6 +80,11 @@ func NewWriter(w io.Writer, source *Reader, columns []Column, dir string) *Write
 		leaf.name = strings.ToValidUTF8(leaf.name, "\uFFFD")
 		p.columns = append(p.columns, outputColumn{writer: p.newChunkWriter(leaf, len(columns))})
 		p.edit.changes = append(p.edit.changes, change{position: i, name: leaf.name, integer: leaf.physical == typeInt64})
+	}
+	if source != nil {
+		if _, _, changed := p.edit.pandasLabels(p.source.first.keyValue(pandasKey)); changed {
+			source.note("pandas will read the column labels of the output as strings: Parquet cannot mix numbers or dates with the new names")
+		}
 	}
 	p.err = p.out.write([]byte(magic))
 	return p

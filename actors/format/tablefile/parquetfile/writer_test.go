@@ -32,7 +32,7 @@ func TestSchemasOfPandasAndArrowGetTheNewColumn(t *testing.T) {
 }
 
 func TestJSONSchemasGetTheNewColumns(t *testing.T) {
-	e := &edit{rows: 2, changes: []change{{name: "a"}, {name: "n", integer: true}}}
+	e := &edit{rows: 2, sourceRows: 16, changes: []change{{name: "a"}, {name: "n", integer: true}}}
 	const pandasColumns = `"columns": [{"name":"a","field_name":"a","pandas_type":"unicode","numpy_type":"object","metadata":null}, ` +
 		`{"name":"n","field_name":"n","pandas_type":"int64","numpy_type":"int64","metadata":null}]`
 	for _, c := range []struct{ key, stored, want string }{
@@ -45,6 +45,8 @@ func TestJSONSchemasGetTheNewColumns(t *testing.T) {
 			`{"info": {"features": {"z": 1, "a": {"dtype":"string","_type":"Value"},"n":{"dtype":"int64","_type":"Value"}}}}`},
 		{"pandas", `{"index_columns": [{"kind": "range", "start": 10, "stop": 90, "step": 5}], "columns": [{"name": "a"}]}`,
 			`{"index_columns": [{"kind": "range", "start": 10, "stop": 20, "step": 5}], ` + pandasColumns + `}`},
+		{"pandas", `{"index_columns": [{"kind": "range", "start": 10, "stop": 15, "step": 1}]}`,
+			`{"index_columns": [{"kind": "range", "start": 10, "stop": 15, "step": 1}]}`},
 		{"pandas", `{"column_indexes": [{"pandas_type": "int64"}], "columns": []}`,
 			`{"column_indexes": [{"pandas_type": "unicode","numpy_type":"object","metadata":null}], ` + pandasColumns + `}`},
 		{"pandas", `{"columns": [`, `{"columns": [`},
@@ -55,6 +57,42 @@ func TestJSONSchemasGetTheNewColumns(t *testing.T) {
 	}
 	require.Nil(t, (&edit{changes: []change{{name: "two words"}}}).avro([]byte(`{"fields":[]}`)))
 	require.Contains(t, string(e.pandas([]byte(`{"column_indexes":[{},{}],"columns":[]}`))), `"name":"(\"a\", '')"`)
+}
+
+func TestNumericLabelsOfPandasChangeOnlyForANewColumnAndWithANote(t *testing.T) {
+	const stored = `{"column_indexes": [{"pandas_type": "int64"}]}`
+	f := oneValue(typeInt32, le(4, 1))
+	f.footer = record{{fileKeyValues, listOf(record{{pairKey, text(pandasKey)}, {pairValue, text(stored)}}.encode())}}
+	for added, columns := range [][]Column{{{Name: "v"}}, {{Name: "v", Keep: true}, {Name: "answer"}}} {
+		var all notes
+		r, err := Open(bytes.NewReader(f.bytes()), int64(len(f.bytes())), "t", testLimits, all.add)
+		require.NoError(t, err)
+		var out bytes.Buffer
+		require.NoError(t, NewWriter(&out, r, columns, "").Close())
+		require.Len(t, all, added)
+		require.Equal(t, added == 0, bytes.Contains(out.Bytes(), []byte(stored)))
+	}
+}
+
+func TestMetadataOfOnePartIsMadeValidForAllParts(t *testing.T) {
+	geo := `{"columns":{"g":{"bbox":[1,1,2,2],"encoding":"WKB","geometry_types":["Point"]}}}`
+	require.JSONEq(t, `{"columns":{"g":{"encoding":"WKB","geometry_types":[]}}}`, string((&edit{merged: true}).geo([]byte(geo))))
+
+	part := sample(t, "pandas")
+	for want, files := range map[byte]map[string][]byte{8: {"1.parquet": part}, 32: {"1.parquet": part, "2.parquet": part}} {
+		r, err := OpenFolder(folderOf(t, files), testLimits, new(notes).add)
+		require.NoError(t, err)
+		rows, err := readRows(r, 10)
+		require.NoError(t, err)
+		var bits byte
+		withArrowSchema(requireRoundTrip(t, r, rows).table.first.keyValue(arrowKey), func(_, schema arrowTable) {
+			kind := schema.tables(schemaFields, 10)[0]
+			dictionary := kind.follow(kind.slot(fieldDictionary))
+			bits = dictionary.follow(dictionary.slot(dictionaryIndexType)).number(integerBits, 0)
+		})
+		require.Equal(t, want, bits)
+		require.NoError(t, r.Close())
+	}
 }
 
 func TestPagesBeyondTheMemoryGoToATemporaryFile(t *testing.T) {
