@@ -143,6 +143,7 @@ func applyArrowTypes(stored []byte, converters []converter) {
 }
 
 func (c *converter) applyArrowType(f arrowTable, zones map[string]*time.Location) {
+	c.categorical = f.slot(fieldDictionary) != 0
 	switch kind := f.number(fieldTypeKind, 0); {
 	case kind == arrowDuration && c.kind == logicalNone && c.physical == typeInt64:
 		units := []time.Duration{time.Second, time.Millisecond, time.Microsecond, time.Nanosecond}

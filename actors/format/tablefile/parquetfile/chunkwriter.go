@@ -21,7 +21,8 @@ const (
 // pageEntriesMax ends a page of nulls, which take almost no bytes.
 const pageEntriesMax = 1 << 20
 
-// chunkWriter encodes the entries of one leaf in one row group, as plain pages.
+// chunkWriter encodes the entries of one leaf in one row group, as plain pages or as pages of
+// indexes into a dictionary that the caller writes.
 type chunkWriter struct {
 	leaf      *node
 	codec     int64
@@ -32,6 +33,7 @@ type chunkWriter struct {
 	values     []byte
 	entries    int
 	booleans   int
+	indexed    bool // values has indexes of 4 bytes
 
 	extents      []extent // of the finished pages in the spool
 	total, nulls int64    // entries
@@ -78,6 +80,8 @@ func (w *chunkWriter) add(rep, def int, v []byte) error {
 	switch w.entries++; {
 	case def != w.leaf.def:
 		w.nulls++
+	case w.indexed:
+		w.values = append(w.values, v...)
 	case w.leaf.physical == typeBoolean:
 		if w.booleans%8 == 0 {
 			w.values = append(w.values, 0)
@@ -92,14 +96,30 @@ func (w *chunkWriter) add(rep, def int, v []byte) error {
 	return nil
 }
 
+// setIndexed says whether the next values are indexes. A page has only one kind of values.
+func (w *chunkWriter) setIndexed(indexed bool) (err error) {
+	if indexed != w.indexed && w.entries > 0 {
+		err = w.endPage()
+	}
+	w.indexed = indexed
+	return err
+}
+
 func (w *chunkWriter) endPage() (err error) {
 	s := w.spool
-	s.page = append(w.defs.moveTo(w.reps.moveTo(s.page[:0], w.leaf.rep), w.leaf.def), w.values...)
+	s.page = w.defs.moveTo(w.reps.moveTo(s.page[:0], w.leaf.rep), w.leaf.def)
+	encoding := encodingPlain
+	if w.indexed { // The indexes are one bit-packed run, in groups of 8 numbers of 32 bits.
+		const bits, groupSize = 32, 32
+		w.values = append(w.values, make([]byte, -len(w.values)&(groupSize-1))...)
+		encoding, s.page = encodingRLEDictionary, binary.AppendUvarint(append(s.page, bits), uint64(len(w.values)/groupSize)<<1|1)
+	}
+	s.page = append(s.page, w.values...)
 	if s.compressed, err = compress(w.codec, s.compressed, s.page); err != nil {
 		return err
 	}
 	details := record{
-		{headerValues, i32(w.entries)}, {headerEncoding, i32(encodingPlain)},
+		{headerValues, i32(w.entries)}, {headerEncoding, i32(encoding)},
 		{v1DefinitionEncoding, i32(encodingRLE)}, {v1RepetitionEncoding, i32(encodingRLE)},
 	}
 	header := record{

@@ -20,9 +20,10 @@ import (
 // converter turns the stored values of a leaf into the text that a person means.
 type converter struct {
 	logicalType
-	physical  int
-	zone      *time.Location // in which timestamps are shown; nil: UTC
-	frequency string         // of a period of pandas
+	physical    int
+	zone        *time.Location // in which timestamps are shown; nil: UTC
+	categorical bool           // the dictionary of a chunk is the list of its categories, in their order
+	frequency   string         // of a period of pandas
 }
 
 const (

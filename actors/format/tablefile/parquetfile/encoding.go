@@ -28,7 +28,7 @@ func newDecoder(encoding int64, leaf *node, data []byte, dict *dictionary) decod
 		if width > 32 {
 			in.fail()
 		}
-		return &indexed{runs{input: in, width: width}, dict}
+		return &indexed{indexes: runs{input: in, width: width}, dict: dict}
 	case encoding == encodingDelta && (leaf.physical == typeInt32 || leaf.physical == typeInt64):
 		return &deltaIntegers{deltas: newDeltas(in), width: leaf.width}
 	case encoding == encodingDeltaLength && isBytes:
@@ -131,6 +131,7 @@ type dictionary struct {
 type indexed struct {
 	indexes runs
 	dict    *dictionary
+	last    uint64 // the index of the previous value
 }
 
 func (x *indexed) next() ([]byte, bool) {
@@ -138,7 +139,7 @@ func (x *indexed) next() ([]byte, bool) {
 	if !ok || i >= x.dict.count {
 		return nil, false
 	}
-	if x.dict.width > 0 {
+	if x.last = i; x.dict.width > 0 {
 		return x.dict.data[int(i)*x.dict.width:][:x.dict.width], true
 	}
 	in := input{rest: x.dict.data[binary.LittleEndian.Uint32(x.dict.starts[4*i:]):]}

@@ -168,6 +168,7 @@ func (f *file) converters() []converter {
 		}
 	}
 	applyArrowTypes(f.keyValue(arrowKey), converters)
+	applyPandasTypes(f.keyValue(pandasKey), f.schema.root.children, converters)
 	applyGeoTypes(f.keyValue(geoKey), f.schema.root.children, converters)
 	return converters
 }

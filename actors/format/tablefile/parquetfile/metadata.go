@@ -126,6 +126,22 @@ func (e *edit) pandas(stored []byte) []byte {
 	})
 }
 
+// applyPandasTypes marks the categorical columns. fastparquet stores no Arrow schema that has them.
+func applyPandasTypes(stored []byte, fields []*node, converters []converter) {
+	categorical := map[string]bool{}
+	editItems(stored, "columns", func(items [][]byte) [][]byte {
+		for _, item := range items {
+			categorical[stringMember(item, "field_name")] = stringMember(item, "pandas_type") == "categorical"
+		}
+		return nil
+	})
+	for _, n := range fields {
+		if categorical[n.name] {
+			converters[n.firstLeaf].categorical = true
+		}
+	}
+}
+
 func (e *edit) spark(stored []byte) []byte {
 	return e.editFields(stored, "fields", "name", func(c change, _ []byte) []byte {
 		return fmt.Appendf(nil, `{"name":%s,"type":%q,"nullable":true,"metadata":{}}`, appendQuoted(nil, c.name), c.pick("string", "long"))

@@ -23,12 +23,13 @@ const groupBytesMax = 16 << 20
 // Writer writes a Parquet file. With a source, the output has the row groups of the source, and
 // the chunks of the columns that are kept are copied without decoding them.
 type Writer struct {
-	buffered *bufio.Writer
-	out      output
-	spool    spool
-	source   *table // may be nil
-	columns  []outputColumn
-	edit     edit
+	buffered   *bufio.Writer
+	out        output
+	spool      spool
+	source     *table      // may be nil
+	converters []converter // of the source
+	columns    []outputColumn
+	edit       edit
 
 	cursor groupCursor
 	group  *group // of the source, that has the next row
@@ -63,6 +64,7 @@ func NewWriter(w io.Writer, source *Reader, columns []Column, dir string) *Write
 	var names []string
 	if source != nil {
 		p.source, p.cursor, names = source.table, groupCursor{table: source.table}, source.Columns()
+		p.converters = source.builder.converters
 		p.edit = edit{fields: len(p.source.fields()), sourceRows: p.source.rows, merged: len(p.source.parts) > 1}
 	}
 	root := &node{}
@@ -214,29 +216,61 @@ func (w *Writer) copyChunk(leaf *node) (record, error) {
 	return metadata, w.out.copyFrom(w.group.file.read, extent{pages.start, size})
 }
 
-// copyRows encodes the first rows of a leaf again, for an output that ends inside a row group.
+// copyRows encodes the first rows of a leaf again, for an output that ends inside a row group. Only
+// a categorical leaf keeps its dictionary, which has the values of the other rows too.
 func (w *Writer) copyRows(leaf *node) (record, error) {
 	from, to := w.group.column(leaf, &pageMemory{limit: w.source.limits.PagesBytes}), w.newChunkWriter(leaf, 1)
 	to.codec = from.pages.metadata.get(columnCodec).int() // Some readers need one codec for a column.
+	pages := newPageReader(w.group.file, w.group.chunks[leaf.firstLeaf], leaf)
+	first, err := pages.next()
+	if err != nil {
+		return nil, err
+	}
+	keepDictionary := first.kind == dictionaryPage && w.converters[leaf.firstLeaf].categorical
+	if err := w.copyEntries(&from, to, keepDictionary); err != nil {
+		return nil, err
+	}
+	if !keepDictionary {
+		return to.finish(&w.out)
+	}
+	start, dictionary := w.out.offset, extent{first.start, pages.at - first.start}
+	if err := w.out.copyFrom(w.group.file.read, dictionary); err != nil {
+		return nil, err
+	}
+	to.size, to.stored = to.size+first.body-first.start+int64(first.size), to.stored+dictionary.size
+	metadata, err := to.finish(&w.out)
+	encodings := listOf(i32(encodingPlain), i32(encodingRLE), i32(encodingRLEDictionary))
+	return metadata.with(field{columnDictionaryOffset, i64(start)}, field{columnEncodings, encodings}), err
+}
+
+// copyEntries copies the entries of the rows of the open row group.
+func (w *Writer) copyEntries(from *columnReader, to *chunkWriter, keepIndexes bool) error {
 	for rows := int64(0); ; {
 		if err := from.peek(); err != nil {
-			return nil, err
+			return err
 		}
 		if from.rep <= 0 {
 			if rows == w.rows {
-				return to.finish(&w.out)
+				return nil
 			}
 			rows++
 		}
 		if from.rep == endOfChunk {
-			return nil, from.pages.damaged("fewer values than the table has rows")
+			return from.pages.damaged("fewer values than the table has rows")
 		}
 		v, err := from.consume()
+		if err == nil && keepIndexes {
+			x, isIndexed := from.values.(*indexed) // Writers change to plain pages when a dictionary is full.
+			if err = to.setIndexed(isIndexed); isIndexed {
+				w.value = binary.LittleEndian.AppendUint32(w.value[:0], uint32(x.last))
+				v = w.value
+			}
+		}
 		if err == nil {
 			err = to.add(from.rep, from.def, v)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 }

@@ -31,6 +31,20 @@ func TestSchemasOfPandasAndArrowGetTheNewColumn(t *testing.T) {
 	}))
 }
 
+func TestOutputThatEndsInsideARowGroupKeepsTheCategories(t *testing.T) {
+	for _, hidden := range []string{arrowKey, "categorical"} { // Each of the two schemas is enough.
+		r, err := openBytes(bytes.ReplaceAll(sample(t, "pandas"), []byte(hidden), bytes.Repeat([]byte("x"), len(hidden))))
+		require.NoError(t, err)
+		rows, err := readRows(r, 1)
+		require.NoError(t, err)
+		group, err := (&groupCursor{table: requireRoundTrip(t, r, rows).table}).next()
+		require.NoError(t, err)
+		columns := group.chunks
+		require.True(t, columns[0].metadata.get(columnDictionaryOffset).present())
+		require.False(t, columns[1].metadata.get(columnDictionaryOffset).present(), "the values of other rows are not copied")
+	}
+}
+
 func TestJSONSchemasGetTheNewColumns(t *testing.T) {
 	e := &edit{rows: 2, sourceRows: 16, changes: []change{{name: "a"}, {name: "n", integer: true}}}
 	const pandasColumns = `"columns": [{"name":"a","field_name":"a","pandas_type":"unicode","numpy_type":"object","metadata":null}, ` +
