@@ -150,6 +150,8 @@ func (c *converter) applyArrowType(f arrowTable, zones map[string]*time.Location
 		c.kind, c.unit = logicalDuration, units[f.follow(f.slot(fieldType)).number(durationUnit, 1)]
 	case kind == arrowInteger && c.physical == typeInt64 && string(f.extension("name")) == "pandas.period":
 		c.kind, c.frequency = logicalPeriod, stringMember(f.extension("metadata"), "freq")
+	case kind == arrowInteger && c.physical == typeFixed && c.kind == logicalNone: // Polars has integers of 128 bits.
+		c.kind, c.unsigned = logicalInt128, f.follow(f.slot(fieldType)).number(integerSigned, 0) == 0
 	case kind == arrowTime: // Arrow's times have no zone, although some versions mark them as UTC.
 		c.utc = false
 	case kind == arrowTimestamp && (c.utc || c.physical == typeInt96):

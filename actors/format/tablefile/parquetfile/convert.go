@@ -44,6 +44,15 @@ func (c *converter) appendText(out, v []byte) (result []byte, isJSON bool) {
 			return appendDecimal(out, big.NewInt(signed(v)), c.scale), true
 		}
 		return appendDecimal(out, bigEndianSigned(v), c.scale), true
+	case logicalInt128:
+		if len(v) == 16 {
+			bigEndian := append(slices.Clone(v), 0) // The last byte extends the sign.
+			if !c.unsigned && v[15] >= 0x80 {
+				bigEndian[16] = 0xff
+			}
+			slices.Reverse(bigEndian)
+			return bigEndianSigned(bigEndian).Append(out, 10), true
+		}
 	case logicalDate:
 		return appendTime(out, time.Unix(signed(v)*secondsPerDay, 0).UTC(), time.DateOnly), false
 	case logicalTime:

@@ -142,6 +142,7 @@ const (
 // Members of the union LogicalType. The negative numbers are types that only older annotations or
 // the stored Arrow schema name.
 const (
+	logicalInt128    = -4
 	logicalPeriod    = -3
 	logicalDuration  = -2
 	logicalInterval  = -1

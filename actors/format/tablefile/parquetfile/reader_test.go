@@ -278,3 +278,10 @@ func TestDetect(t *testing.T) {
 		require.Equal(t, want, Detect([]byte(head)), "%q", head)
 	}
 }
+
+func TestIntegersOf128BitsFromPolars(t *testing.T) {
+	rows, err := readBytes(sample(t, "polars"))
+	require.NoError(t, err)
+	extremes := []string{"-170141183460469231731687303715884105728", "340282366920938463463374607431768211455"}
+	require.Equal(t, [][]string{{"258", "258"}, extremes}, rows)
+}

@@ -1,7 +1,8 @@
-"""Writes the Parquet files in this folder. Needs pandas, pyarrow and duckdb."""
+"""Writes the Parquet files in this folder. Needs pandas, pyarrow, polars and duckdb."""
 
 import duckdb
 import pandas as pd
+import polars as pl
 
 
 def main() -> None:
@@ -15,6 +16,9 @@ def main() -> None:
         },
         index=pd.date_range("2020", periods=2, tz="Asia/Tokyo", name="when"),
     ).to_parquet("pandas.parquet")
+    pl.DataFrame(
+        {"signed": pl.Series([258, -(2**127)], dtype=pl.Int128), "unsigned": pl.Series([258, 2**128 - 1], dtype=pl.UInt128)}
+    ).write_parquet("polars.parquet")
     duckdb.execute("""
         copy (
             select 'MULTIPOLYGON Z (((0 0 1, 1 0 1, 0 0 1)), EMPTY)'::geometry as shape,
