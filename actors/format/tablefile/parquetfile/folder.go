@@ -77,7 +77,8 @@ func (t *table) checkPart(f *file, converters []converter) error {
 	own := f.converters()
 	for i, want := range converters {
 		if c := own[order[i]]; c.kind != want.kind || c.unit != want.unit || c.frequency != want.frequency {
-			return refused(sameSchema, "the column %.100q has another type or unit than in %s", t.first.schema.leaves[i].path(), t.parts[0].name)
+			return refused(sameSchema, "the column %.100q has another type or unit than in %s",
+				t.first.schema.leaves[i].path(), t.parts[0].name)
 		}
 	}
 	return nil

@@ -32,6 +32,7 @@ func partOf(n int64, names ...string) []byte {
 
 func TestFolderOfParts(t *testing.T) {
 	var all notes
+	withoutRows := testFile{fields: []record{leafOf("a", optional, typeInt32, annotated(logicalNull))}}
 	r, err := OpenFolder(folderOf(t, map[string][]byte{
 		"year=9/zip=007/part-2.parquet":              partOf(10, "a", "b"),
 		"year=9/zip=007/part-10.parquet":             partOf(20, "b", "a"),
@@ -40,7 +41,7 @@ func TestFolderOfParts(t *testing.T) {
 		"_temporary/0/part-0.parquet":                partOf(50, "a", "b"),
 		"year=9/zip=007/.part-2.parquet.crc":         {1},
 		"_SUCCESS":                                   nil,
-		"0.parquet":                                  testFile{fields: []record{leafOf("a", optional, typeInt32, annotated(logicalNull))}}.bytes(),
+		"0.parquet":                                  withoutRows.bytes(),
 		"_metadata":                                  partOf(60, "a", "b"),
 		"README.md":                                  []byte("Reviews"),
 	}), testLimits, all.add)

@@ -81,6 +81,10 @@ func (c change) pick(ifText, ifInteger string) string {
 	return ifText
 }
 
+// textLabels has the types of column labels that can hold any name. fastparquet calls all labels
+// "mixed-integer".
+var textLabels = []string{"unicode", "string", "object", "bytes", "mixed", "mixed-integer"}
+
 // pandasLabels returns the metadata with the type that the column labels of the output need, and
 // their number of levels. The labels of a DataFrame may be numbers or dates. pandas converts all
 // names to that type, and fails on the name of a new column.
@@ -89,7 +93,7 @@ func (e *edit) pandasLabels(stored []byte) (result []byte, levels int, changed b
 	result = editItems(stored, "column_indexes", func(items [][]byte) [][]byte {
 		levels = len(items)
 		for i, item := range items {
-			if adds && !slices.Contains([]string{"unicode", "string", "object", "bytes"}, stringMember(item, "pandas_type")) {
+			if adds && !slices.Contains(textLabels, stringMember(item, "pandas_type")) {
 				items[i] = setMember(setMember(setMember(item, "pandas_type", `"unicode"`), "numpy_type", `"object"`), "metadata", "null")
 				changed = true
 			}

@@ -85,7 +85,7 @@ func NewWriter(w io.Writer, source *Reader, columns []Column, dir string) *Write
 	}
 	if source != nil {
 		if _, _, changed := p.edit.pandasLabels(p.source.first.keyValue(pandasKey)); changed {
-			source.note("pandas will read the column labels of the output as strings: Parquet cannot mix numbers or dates with the new names")
+			source.note("pandas will read the column labels of the output as strings, because Parquet cannot store labels of several types")
 		}
 	}
 	p.err = p.out.write([]byte(magic))

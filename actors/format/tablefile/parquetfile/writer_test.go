@@ -63,6 +63,7 @@ func TestJSONSchemasGetTheNewColumns(t *testing.T) {
 			`{"index_columns": [{"kind": "range", "start": 10, "stop": 15, "step": 1}]}`},
 		{"pandas", `{"column_indexes": [{"pandas_type": "int64"}], "columns": []}`,
 			`{"column_indexes": [{"pandas_type": "unicode","numpy_type":"object","metadata":null}], ` + pandasColumns + `}`},
+		{"pandas", `{"column_indexes": [{"pandas_type": "mixed-integer"}]}`, `{"column_indexes": [{"pandas_type": "mixed-integer"}]}`},
 		{"pandas", `{"columns": [`, `{"columns": [`},
 		{geoKey, `{"columns":{"g":{"encoding":"WKB"}}}`, `{"columns":{"g":{"encoding":"WKB"}}}`},
 		{geoKey, `{"columns":{"a":{"encoding":"WKB"}}}`, ""},
