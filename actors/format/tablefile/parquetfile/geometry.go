@@ -55,8 +55,9 @@ func (g *wkb) geometry(withName bool, depth int) {
 	}
 	switch kind {
 	case wkbPoint:
-		count := uint64(1)
-		if ahead := *g; math.IsNaN(math.Float64frombits(ahead.number(8))) && math.IsNaN(math.Float64frombits(ahead.number(8))) {
+		count, ahead := uint64(1), *g
+		x, y := math.Float64frombits(ahead.number(8)), math.Float64frombits(ahead.number(8))
+		if math.IsNaN(x) && math.IsNaN(y) {
 			g.take(8 * (2 + bits.OnesCount64(dimensions)))
 			count = 0
 		}
