@@ -25,7 +25,17 @@ type cellsHead struct {
 	Rows    uint64   `json:"rows"`
 	Batches []string `json:"batches,omitempty"` // that the lines belong to, if not only to this one
 	Counted bool     `json:"counted,omitempty"` // The tallies count incomplete answers. Earlier versions did not.
+	Rules   int      `json:"rules,omitempty"`   // for sheets, headers and rows; 0: tablefile.Options.EarlierRules
+
+	guarded bool // Earlier versions would read other rows, so the file begins with cellsGuard.
 }
+
+// currentRules must be increased when a change to a reader gives other rows for the same file.
+const currentRules = 1
+
+// cellsGuard is not JSON. An earlier version therefore fails to download or retry the batch,
+// instead of writing its answers beside the wrong rows.
+const cellsGuard = "#"
 
 const (
 	cellNone    = 0
@@ -80,6 +90,9 @@ func (c *cellsWriter) reader(head cellsHead) (io.Reader, error) {
 		c.err = noSpace(c.f.Name(), err)
 	}
 	b, err := json.Marshal(head)
+	if head.guarded {
+		b = append([]byte(cellsGuard), b...)
+	}
 	return io.MultiReader(bytes.NewReader(append(b, '\n')), c.f), cmp.Or(c.err, err)
 }
 
@@ -112,6 +125,7 @@ func (b *Batches) openCells(ctx context.Context, id string) (*cellsReader, cells
 	in := bufio.NewReaderSize(r, 64<<10)
 	line, err := in.ReadBytes('\n')
 	if err == nil {
+		line, head.guarded = bytes.CutPrefix(line, []byte(cellsGuard))
 		err = json.Unmarshal(line, &head)
 	}
 	if err != nil {

@@ -60,7 +60,7 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 		return nil, fault.New(fault.Invalid, "bulk.content", "format", "is %.40q: use %s", format, strings.Join(tablefile.Formats(), ", "))
 	}
 	if s.Header.Table == nil {
-		return b.flat(ctx, id, &s, cmp.Or(format, tablefile.JSONL)), nil
+		return b.flat(ctx, []string{id}, []uint64{s.Reach}, format, false), nil
 	}
 	if s.Phase == Failed {
 		why := "its table was refused"
@@ -80,6 +80,9 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 		}
 	}
 	t, in, err := x.open(format)
+	if errors.Is(err, errReadDifferently) {
+		return x.withoutTable(cmp.Or(format, tablefile.FormatOf(in.Filename))), x.close()
+	}
 	if err != nil {
 		return nil, errors.Join(err, x.close())
 	}
@@ -108,6 +111,12 @@ type answered struct {
 
 // open opens the table, and makes sure that x.head has its columns.
 func (x *answered) open(format string) (*openTable, file.Info, error) {
+	if x.expandedEarlier() {
+		return x.openEarlier(format)
+	}
+	if x.head.Rules > currentRules {
+		return nil, file.Info{}, errReadDifferently
+	}
 	open := func() (*openTable, file.Info, error) {
 		return x.b.o.openTable(x.ctx, x.s.Header.Input(), x.s.Header.Table.options(x.q), purpose{format: format})
 	}
@@ -116,9 +125,6 @@ func (x *answered) open(format string) (*openTable, file.Info, error) {
 	case err != nil:
 		return nil, in, err
 	case x.cells != nil:
-		if !adoptColumns(x.head.Columns, t.Source) {
-			return nil, in, errors.Join(errReadDifferently, t.Close())
-		}
 		return t, in, nil
 	case !t.IsJSON() && !x.s.Header.Table.NoHeader:
 		x.head.Columns = t.Columns()
@@ -137,18 +143,6 @@ func (x *answered) open(format string) (*openTable, file.Info, error) {
 var errReadDifferently = fault.New(fault.Conflict, "bulk.content", "",
 	"the batch was created by a version that read the table differently").
 	WithRemedy("create the batch again, or download its output file")
-
-// adoptColumns reports whether the columns that an expansion stored are those of the source. It
-// replaces the empty and duplicate names that earlier versions stored.
-func adoptColumns(stored []string, s *tablefile.Source) bool {
-	for i, name := range s.Columns()[:min(len(stored), len(s.Columns()))] {
-		if stored[i] != name && i < len(s.Header) && strings.TrimSpace(s.Header[i]) != strings.TrimSpace(stored[i]) {
-			return false
-		}
-		stored[i] = name
-	}
-	return true
-}
 
 // openCells opens the file that says which line answers which cell.
 func (x *answered) openCells() (err error) {
@@ -202,7 +196,7 @@ func (x *answered) write(w io.Writer, format string) error {
 	}
 	var chunk []asked
 	size, rows := 0, uint64(0)
-	err = x.q.Walk(x.t.Source, x.s.Header.Table.Rows, func(row tablefile.Row, questions []string) error {
+	err = x.walk(func(row tablefile.Row, questions []string) error {
 		if rows++; x.cells != nil && rows > x.head.Rows {
 			return errReadDifferently
 		}
@@ -214,7 +208,9 @@ func (x *answered) write(w io.Writer, format string) error {
 					return fault.New(fault.Corrupt, "bulk.content", x.s.Header.Cells, "does not fit the table: %w", err)
 				}
 			}
-			if a.cells[i].refused {
+			if a.cells[i].refused && x.expandedEarlier() {
+				a.reasons[i] = earlierRefusal
+			} else if a.cells[i].refused {
 				a.reasons[i] = fault.Sentence(x.q.Validate(x.q.Spec(i, q)))
 			}
 		}
@@ -239,6 +235,14 @@ func (x *answered) write(w io.Writer, format string) error {
 		stop.stopped = true // Close releases what the writer holds, but must not complete the file.
 	}
 	return cmp.Or(err, out.Close())
+}
+
+// walk calls f with each row that the content has.
+func (x *answered) walk(f func(row tablefile.Row, questions []string) error) error {
+	if x.expandedEarlier() {
+		return x.walkEarlier(x.t.Source, f)
+	}
+	return x.q.Walk(x.t.Source, x.s.Header.Table.Rows, f)
 }
 
 // stoppable drops what is written after a failure, so that a client gets the error if it has got
@@ -403,25 +407,28 @@ func (a *answers) put(c cell, v columns.Answer) {
 	a.size += 100 + len(v.Text) + len(v.Failure) + len(v.Warning) // with the map's own
 }
 
-// flat gives the results of a batch without a table.
-func (b *Batches) flat(ctx context.Context, id string, s *State, format string) *Content {
+// flat gives the results of batches as rows. reaches has State.Reach of each batch.
+func (b *Batches) flat(ctx context.Context, batches []string, reaches []uint64, format string, prompts bool) *Content {
 	nothing := func() error { return nil }
-	return &Content{Filename: tenant.Bare(id) + "." + format, Format: format, close: nothing, write: func(w io.Writer) error {
+	format = cmp.Or(format, tablefile.JSONL)
+	return &Content{Filename: tenant.Bare(batches[0]) + "." + format, Format: format, close: nothing, write: func(w io.Writer) error {
 		put, end, err := flatWriter(w, format)
 		if err != nil {
 			return err
 		}
-		for from := uint64(0); from < s.Reach && err == nil; from += contentRows {
-			var ids []string
-			for n := from; n < min(s.Reach, from+contentRows); n++ {
-				ids = append(ids, LineID(id, n))
-			}
-			var recs []task.Record
-			recs, err = b.records(ctx, ids)
-			for i := range recs {
-				if err == nil && recs[i].State.Final() {
-					r := result.Of(tenant.Bare(ids[i]), &recs[i], false)
-					err = put(&r)
+		for at, id := range batches {
+			for from := uint64(0); from < reaches[at] && err == nil; from += contentRows {
+				var ids []string
+				for n := from; n < min(reaches[at], from+contentRows); n++ {
+					ids = append(ids, LineID(id, n))
+				}
+				var recs []task.Record
+				recs, err = b.records(ctx, ids)
+				for i := range recs {
+					if err == nil && recs[i].State.Final() {
+						r := result.Of(tenant.Bare(ids[i]), &recs[i], prompts)
+						err = put(&r)
+					}
 				}
 			}
 		}

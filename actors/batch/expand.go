@@ -97,7 +97,7 @@ func (d *worker) store(ctx context.Context, s State) (Fact, error) {
 	}
 	head := cellsHead{Columns: t.Columns(), Wide: x.wide || slices.ContainsFunc(t.Columns(), columns.Wide),
 		Refused: x.refused, Rows: x.rows,
-		Counted: true}
+		Counted: true, Rules: currentRules, guarded: t.DiffersFromEarlier}
 	body, err := cells.reader(head)
 	if err != nil {
 		return Fact{}, err

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"bufio"
 	"context"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
@@ -12,6 +13,39 @@ func (b *Batches) NotesOfEarlierVersion(ctx context.Context, id string, s State)
 	s.Incomplete, s.Warned = 0, 0
 	x := &answered{b: b, ctx: ctx, s: &s, batches: []string{id}, reaches: []uint64{s.Reach}}
 	return x.neededNotes()
+}
+
+// CellsHead returns the first line of the cells of a batch.
+func (b *Batches) CellsHead(ctx context.Context, s State) ([]byte, error) {
+	r, _, err := b.o.Files.Open(ctx, s.Header.Cells, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return bufio.NewReader(r).ReadBytes('\n')
+}
+
+// CreateAsEarlier creates a batch that has been expanded by an earlier version, which read that
+// many rows of a table and asked one question for each of them. h.InputFile has their lines.
+func (b *Batches) CreateAsEarlier(ctx context.Context, id string, h *Header, rows int) (State, error) {
+	cells, err := newCellsWriter(b.o.Dir, 1)
+	if err != nil {
+		return State{}, err
+	}
+	defer cells.close()
+	for row := range rows {
+		cells.line(0, uint64(row))
+	}
+	body, err := cells.reader(cellsHead{Rows: uint64(rows)})
+	if err != nil {
+		return State{}, err
+	}
+	stored, err := b.o.Files.PutInner(ctx, cellsKey(id), body)
+	if err != nil {
+		return State{}, err
+	}
+	h.Cells = stored.ID
+	return b.Create(ctx, id, h)
 }
 
 // TakeChildren takes all slots that a tenant can get for expansions or for requests.

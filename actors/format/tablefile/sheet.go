@@ -77,6 +77,10 @@ type Options struct {
 
 	Wanted []string // the columns that the questions name; for Source.Hint, and to tell a header from a title
 
+	// EarlierRules selects the sheet, the header and the rows like earlier versions, whose batches
+	// store answers by the position of a row. It excludes HeaderRow, NoHeader and Wanted.
+	EarlierRules bool
+
 	Flags       bool  // errors name Encoding and Sheet as flags of a command, else as fields of a request
 	DetectMax   int64 // bytes of a text that are searched for characters beyond ASCII, which tell its charset; 0: all
 	PackedMax   int64 // bytes of a workbook
@@ -132,12 +136,15 @@ type File interface {
 // Source is a table in a file.
 type Source struct {
 	Reader
-	Format      string
-	Sheet       string   // of a workbook: the one that is read
-	Sheets      []string // of a workbook
-	Header      []string // the header row as written, if Columns come from one; see nameColumns
-	Notes       []string // for the user; reading and writing add to them; see Note
-	Hint        string   // the remedy if a column of Options.Wanted is missing, such as another sheet
+	Format string
+	Sheet  string   // of a workbook: the one that is read
+	Sheets []string // of a workbook
+	Header []string // the header row as written, if Columns come from one; see nameColumns
+	Notes  []string // for the user; reading and writing add to them; see Note
+	Hint   string   // the remedy if a column of Options.Wanted is missing, such as another sheet
+
+	DiffersFromEarlier bool // Options.EarlierRules may give other rows.
+
 	longCell    longCell
 	noted       map[string][]string
 	file        File

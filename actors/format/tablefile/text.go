@@ -39,6 +39,7 @@ func (s *Source) readText(o Options) error {
 	if err := t.open(encoding, o.HeaderRow); err != nil {
 		return err
 	}
+	s.DiffersFromEarlier = o.HeaderRow > 0 || o.NoHeader || t.Form == textio.JSONColumns
 	if t.Form != textio.Delimited {
 		s.Reader = t
 		return t.describeJSON()
@@ -47,7 +48,7 @@ func (s *Source) readText(o Options) error {
 	// The questions tell which of the two the user means.
 	if title, row := t.firstAbove(); o.HeaderRow == 0 && row > 0 && !hasAll(t.names, o.Wanted) && hasAll(title, o.Wanted) {
 		_ = t.stream.Close() // It was only read.
-		s.Notes, s.noted = s.Notes[:notes], nil
+		s.Notes, s.noted, s.DiffersFromEarlier = s.Notes[:notes], nil, true
 		if err := t.open(encoding, row); err != nil {
 			return err
 		}
@@ -67,7 +68,7 @@ func (t *textReader) open(encoding string, headerRow int) error {
 		return err
 	}
 	t.stream = stream
-	options := textio.TableOptions{HeaderRow: headerRow, NoHeader: t.o.NoHeader, ColumnsMax: ColumnsMax}
+	options := textio.TableOptions{HeaderRow: headerRow, NoHeader: t.o.NoHeader, ColumnsMax: ColumnsMax, NoJSONColumns: t.o.EarlierRules}
 	if t.Table, err = textio.NewTable(textio.Text(stream, encoding), options); err == nil && t.Form == textio.Delimited {
 		t.writtenHeader = t.Written()
 		t.names, err = t.s.nameColumns(t.Table.Columns(), 0)

@@ -1,6 +1,7 @@
 package tablefile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -55,6 +56,7 @@ func (s *Source) readWorkbook(name string, o Options) error {
 	if err := w.chooseSheet(s, name, o); err != nil {
 		return err
 	}
+	s.DiffersFromEarlier = o.Sheet == "" && s.Sheet != s.Sheets[0] || w.sheet.DiffersFromEarlier()
 	if o.HeaderRow == 0 && w.sheet.HeaderRow > w.sheet.FirstRow() {
 		s.Note("row %d is taken as the header, and the rows above it are not read as data: to change that, use %s",
 			w.sheet.HeaderRow, o.headerOptions())
@@ -71,6 +73,9 @@ func (w *workbook) chooseSheet(s *Source, name string, o Options) (err error) {
 	header := o.HeaderRow
 	if o.NoHeader {
 		header = xlsx.NoHeader
+	}
+	if o.EarlierRules && len(s.Sheets) > 0 {
+		header, o.Sheet = xlsx.EarlierRules, cmp.Or(o.Sheet, s.Sheets[0])
 	}
 	refuse := func(format string, args ...any) error {
 		err := fault.New(fault.Invalid, "sheet.open", name, format, args...)

@@ -68,8 +68,7 @@ type workbookEditor struct {
 
 func editWorkbook(out io.Writer, s *Source, name string, l layout) (Writer, error) {
 	w := s.Reader.(*workbook)
-	// A batch of an earlier version can have stored fewer columns than the sheet has. A new column
-	// must not take the position of one of the others.
+	// A new column must not take the position of a column of the sheet that the caller left out.
 	l = layoutOf(w.names, l.added)
 	plan, err := w.plan(s, name, l)
 	if err != nil {

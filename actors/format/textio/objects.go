@@ -33,7 +33,7 @@ func (t *Table) openJSON(w *window, o TableOptions) error {
 	if err != nil {
 		return err
 	}
-	if only {
+	if only && !o.NoJSONColumns {
 		if columns := newJSONColumns(first, o.ColumnsMax); columns != nil {
 			t.in, t.keys, t.Form = columns, &columns.names, JSONColumns
 			return nil

@@ -35,6 +35,8 @@ type TableOptions struct {
 	// ColumnsMax bounds the memory of a row. A wider row or table is cut to ColumnsMax+1 columns,
 	// and the caller must refuse it. 0 means no bound.
 	ColumnsMax int
+
+	NoJSONColumns bool // An object of columns is one row, as for NewReader.
 }
 
 // Table is a Reader that keeps what a caller needs to write the file again. It reads more forms of

@@ -112,6 +112,7 @@ func (c *child) open(q *openRequest) (*description, error) {
 	}
 	c.source = s
 	d := &description{Format: s.Format, Sheet: s.Sheet, Hint: s.Hint, Sheets: s.Sheets, Header: s.Header, Extensions: map[string]string{}}
+	d.DiffersFromEarlier = s.DiffersFromEarlier
 	for _, format := range tablefile.Formats() {
 		d.Extensions[format] = s.Extension(format)
 	}

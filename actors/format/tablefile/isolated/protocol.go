@@ -70,6 +70,7 @@ type description struct {
 	Format, Sheet, Hint string
 	Sheets, Header      []string
 	Extensions          map[string]string // by format
+	DiffersFromEarlier  bool
 }
 
 // frame holds rows of texts.

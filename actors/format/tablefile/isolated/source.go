@@ -34,6 +34,7 @@ func Open(ctx context.Context, f tablefile.File, name string, o tablefile.Option
 	}
 	s, d := r.source, opened.Table
 	s.Format, s.Sheet, s.Sheets, s.Header, s.Hint, r.extensions = d.Format, d.Sheet, d.Sheets, d.Header, d.Hint, d.Extensions
+	s.DiffersFromEarlier = d.DiffersFromEarlier
 	return s, nil
 }
 

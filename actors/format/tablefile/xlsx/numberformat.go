@@ -29,6 +29,7 @@ type numberFormat struct {
 	prefix, suffix string   // currency or unit
 	positiveOnly   bool     // other numbers have another prefix or suffix, as in 0" CR";0" DR"
 	mask           []string // "0" and "#" are digits; any other element is a quote and a literal
+	blank          [4]bool  // see blankSections
 }
 
 // builtinFormat returns a format that workbooks use without defining it.
@@ -64,7 +65,9 @@ func parseFormat(code string) numberFormat {
 	if len(code) > formatCodeMax {
 		return numberFormat{}
 	}
-	f, rest := parseSection(formatToken.FindAllString(code, -1))
+	tokens := formatToken.FindAllString(code, -1)
+	f, rest := parseSection(tokens)
+	f.blank = blankSections(tokens)
 	if len(rest) > 0 {
 		negative, _ := parseSection(rest)
 		f.positiveOnly = !strings.Contains(negative.prefix+negative.suffix, strings.TrimSpace(f.prefix)) ||

@@ -14,7 +14,8 @@ import (
 type cell struct {
 	column, style int
 	text          string
-	numeric       bool // a number or a date
+	numeric       bool  // a number or a date
+	section       uint8 // of its number format
 	formula       *formula
 	start, end    int // offsets in the recorded XML of the row
 }
@@ -88,7 +89,7 @@ func (p *rowParser) readRow() bool {
 }
 
 func (p *rowParser) readCell() {
-	c := cell{start: len(p.record) - len(p.raw)}
+	c := cell{section: textSection, start: len(p.record) - len(p.raw)}
 	next := 0
 	if len(p.cells) > 0 {
 		next = p.cells[len(p.cells)-1].column + 1
@@ -132,6 +133,9 @@ func (p *rowParser) readCell() {
 	} else if len(p.value) > 0 {
 		c.text = p.decode(kind[:kindLength], c.style)
 		c.numeric = kindLength == 0 || kind[0] == 'n' || kind[0] == 'd'
+		if c.numeric {
+			c.section = sectionOf(p.value)
+		}
 	}
 	if f := c.formula; f != nil {
 		f.hasValue = c.text != "" || inline || stored && (string(kind[:kindLength]) == "str" || len(p.value) > 0)

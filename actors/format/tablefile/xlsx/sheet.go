@@ -11,8 +11,9 @@ import (
 
 // Values for the header row of Book.Sheet, besides the number of a row.
 const (
-	GuessHeader = 0
-	NoHeader    = -1
+	GuessHeader  = 0
+	NoHeader     = -1
+	EarlierRules = -2 // the header and the rows that earlier versions read
 )
 
 // ErrEmpty is the error for a sheet without any text or formula.
@@ -33,9 +34,10 @@ type Sheet struct {
 	tables []table
 	main   *table // see mainTable
 
-	rows     *rowParser
-	nextFill int          // index of the first merged range that has not started
-	fills    map[int]fill // by column
+	earlierRules bool
+	rows         *rowParser
+	nextFill     int          // index of the first merged range that has not started
+	fills        map[int]fill // by column
 }
 
 // fill is the text of a range that is merged over rows.
@@ -58,6 +60,8 @@ func (b *Book) Sheet(index, headerRow int, note Notef) (*Sheet, error) {
 		return nil, ErrEmpty
 	case headerRow == GuessHeader:
 		s.HeaderRow = findHeader(s.sample, s.merges, s.declaredHeaders())
+	case headerRow == EarlierRules:
+		s.HeaderRow, s.earlierRules = s.earlier.header(), true
 	case headerRow > 0:
 		s.HeaderRow = headerRow
 	}
@@ -91,7 +95,7 @@ func (s *Sheet) FirstRow() int { return s.sample[0].number }
 // Next returns the number and the texts of the next row that has any text. io.EOF ends the rows.
 func (s *Sheet) Next() (int, []string, error) {
 	for s.rows.nextRow() {
-		if texts := s.filledRow(); len(texts) > 0 && s.rows.err == nil && !s.isTotalsRow(len(texts)) {
+		if texts := s.filledRow(); len(texts) > 0 && s.rows.err == nil && s.isData(len(texts)) {
 			return s.rows.number, texts, nil
 		}
 	}
@@ -158,6 +162,14 @@ func (s *Sheet) mainTable() (main *table) {
 	return main
 }
 
+// isData reports whether the current row, which has that many texts, is a row of the table.
+func (s *Sheet) isData(width int) bool {
+	if s.earlierRules {
+		return s.rows.isDisplayed()
+	}
+	return !s.isTotalsRow(width)
+}
+
 // isTotalsRow reports whether the current row has nothing but the totals of the main table.
 func (s *Sheet) isTotalsRow(width int) bool {
 	t := s.main
@@ -186,7 +198,7 @@ func (s *Sheet) report(note Notef) {
 	if i := slices.IndexFunc(s.merges, func(m area) bool { return m.top > s.HeaderRow && m.bottom > m.top }); i >= 0 {
 		note("a cell that is merged over rows, such as %s, counts for each of its rows", s.merges[i])
 	}
-	if t := s.main; t != nil && t.hasTotals {
+	if t := s.main; t != nil && t.hasTotals && !s.earlierRules {
 		note("the totals of the table %.100q in row %d are not read as data", t.name, t.bottom)
 	}
 }

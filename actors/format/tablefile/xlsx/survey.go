@@ -15,6 +15,7 @@ type survey struct {
 	merges   []area // sorted by their first row
 	arrays   []area
 	filter   area
+	earlier  earlierSurvey
 	shared   map[string]sharedFormula // by group
 	formulas struct {
 		all, missing int
@@ -75,6 +76,7 @@ func (s *Sheet) readSurvey() error {
 }
 
 func (s *Sheet) surveyRow(p *rowParser) {
+	s.earlier.add(p)
 	if width := p.width(); width > 0 {
 		p.count(width, p.rowBytes)
 	}
