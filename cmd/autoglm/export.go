@@ -170,6 +170,16 @@ func (e *exportFlags) whole(ctx context.Context, app *cli.App, c *client.Client,
 
 // writeWhole writes the file of --out, which appears under its name when it is whole.
 func writeWhole(name string, write func(io.Writer) error) error {
+	if isStream(name) {
+		file, err := os.OpenFile(name, os.O_WRONLY, 0)
+		if err != nil {
+			return cli.Usage("--out: %v", err)
+		}
+		return errors.Join(write(file), file.Close())
+	}
+	if target, err := filepath.EvalSymlinks(name); err == nil { // A link stays, and its target changes.
+		name = target
+	}
 	file, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".tmp-*")
 	if err != nil {
 		if pe, ok := errors.AsType[*fs.PathError](err); ok {
@@ -188,13 +198,24 @@ func writeWhole(name string, write func(io.Writer) error) error {
 	return err
 }
 
-// publish gives a file that is whole its name.
+// isStream reports whether name is a device or a pipe, which must not be replaced by a file.
+func isStream(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && !info.Mode().IsRegular() && !info.IsDir()
+}
+
+// publish gives a file that is whole its name. A full disk may show only when the file is synced or
+// closed, and then the file that has the name must stay.
 func publish(file *os.File, name string) error {
 	mode := os.FileMode(0o644)
 	if st, err := os.Stat(name); err == nil {
 		mode = st.Mode().Perm()
 	}
-	return errors.Join(file.Chmod(mode), file.Sync(), os.Rename(file.Name(), name), file.Close())
+	_ = file.Chmod(mode) // Some file systems have no modes. The file then stays private at worst.
+	if err := errors.Join(file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), name)
 }
 
 // told says what was written, and where a later export can go on.

@@ -143,7 +143,7 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	if err := cmp.Or(f.job.Options.Check(), tablefile.CheckName(f.out, f.format)); err != nil {
 		return err
 	}
-	if f.format == "" && f.out != "" {
+	if f.format == "" && f.out != "" && !sameFile(path, f.out) { // The input itself keeps its format.
 		if f.format = tablefile.FormatOf(f.out); f.format == "" {
 			return cli.Usage("--out %s: the format is unknown from the file name: use --format %s", f.out, strings.Join(tablefile.Formats(), "|"))
 		}
@@ -234,10 +234,20 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 // printNote shows a note of tablefile.Source.
 func printNote(app *cli.App, note string) { fmt.Fprintln(app.Err, "autoglm: note:", note) }
 
+// sameFile reports whether two names lead to one existing file.
+func sameFile(a, b string) bool {
+	first, errFirst := os.Stat(a)
+	second, errSecond := os.Stat(b)
+	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
+}
+
 // checkWritable refuses a name under which writeWhole could not create a file.
 func checkWritable(name string) error {
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return cli.Usage("--out is %q, which is a folder: name a file", name)
+	}
+	if isStream(name) { // Its reader would take an empty test for the whole table.
+		return nil
 	}
 	created := errors.New("the file can be created")
 	if err := writeWhole(name, func(io.Writer) error { return created }); !errors.Is(err, created) {

@@ -3,9 +3,11 @@ package tablerun
 import (
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 // Rows reads the table again and calls f with each row and its answers, up to the first rows rows that have a question; 0: all.
@@ -55,16 +57,33 @@ func (j *Job) answer(ask int, question string) (a columns.Answer, err error) {
 }
 
 // Write writes the table with the answers.
-func (j *Job) Write(w io.Writer, format string, columns []string, notes columns.Notes, o tablefile.WriterOptions) error {
+func (j *Job) Write(w io.Writer, format string, names []string, notes columns.Notes, o tablefile.WriterOptions) error {
 	source, err := j.open()
 	if err != nil {
 		return err
 	}
 	defer source.Close()
 	defer j.tell(source)
-	out, err := j.NewWriter(w, format, source, columns, notes, o)
+	out, err := j.NewWriter(w, format, source, names, notes, o)
 	if err != nil {
 		return err
 	}
-	return errors.Join(j.rows(source, 0, out.Write), out.Close())
+	// The user may have edited the table while the questions were asked. An answer would then take
+	// the place of a new column, or a new row would have no answer and no reason.
+	changed := fault.New(fault.Conflict, "table.write", j.Name, "the table was changed while its questions were asked").
+		WithRemedy("run the command again; the answers are kept")
+	checked := 0 // columns
+	err = j.rows(source, 0, func(row tablefile.Row, answers []columns.Answer) error {
+		now := source.Columns()
+		if len(now) > len(names) || !slices.Equal(now[checked:], names[checked:len(now)]) ||
+			!notes.Errors && slices.ContainsFunc(answers, func(a columns.Answer) bool { return a.Failure != "" }) {
+			return changed
+		}
+		checked = len(now)
+		return out.Write(row, answers)
+	})
+	if err == nil && len(source.Columns()) != len(names) {
+		err = changed
+	}
+	return errors.Join(err, out.Close())
 }
