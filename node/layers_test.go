@@ -53,8 +53,11 @@ func layerOf(pkg string) (entry string, row int) {
 }
 
 func TestLayers(t *testing.T) {
-	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, modulePrefix+"...").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	var warnings strings.Builder // For example, go list warns about symbolic links in bin.
+	list := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, modulePrefix+"...")
+	list.Stderr = &warnings
+	out, err := list.Output()
+	require.NoError(t, err, warnings.String())
 	seen := 0
 	for line := range strings.Lines(string(out)) {
 		paths := strings.Fields(line)

@@ -127,6 +127,9 @@ func checkOpenAPI(t *testing.T, n *node.Node) {
 // TestAnAddedKindRunsInACluster: each node has one of the two models, so the task is claimed from
 // another node for at least one step. The task is only accepted if gossip has announced the kind.
 func TestAnAddedKindRunsInACluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts two nodes in one process, where protoactor races on the global logger of gRPC")
+	}
 	dir, seed := filepath.Join(t.TempDir(), "pki"), clusterAddress(t)
 	require.NoError(t, pki.Init(dir, pki.InitOptions{Nodes: []string{"a", "b"}}))
 	member := func(name, listen string) node.Config {
