@@ -29,7 +29,7 @@ var faults = map[string]func(){
 		}
 	},
 	"allocates at once": func() { hoard = append(hoard, make([]byte, 4<<30)); time.Sleep(time.Hour) },
-	"recurses":          func() { recurse(0) },
+	"recurses":          func() { os.Exit(recurse(0)) },
 	"computes": func() {
 		for {
 			runtime.Gosched()
