@@ -332,6 +332,9 @@ func try(t *testing.T, p place, r *rand.Rand) {
 		}
 		if p.format == sink.FormatCSV {
 			w.Answer = strings.ReplaceAll(w.Answer, "\r\n", "\n") // as every reader of CSV in Go does
+			if w.Answer == "=1+1" {
+				w.Answer = "'=1+1" // A spreadsheet must not run it.
+			}
 		}
 		row.CreatedAt, row.EndedAt = row.CreatedAt.UTC(), row.EndedAt.UTC()
 		require.Equal(t, w, row)
