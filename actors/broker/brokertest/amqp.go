@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"bytes"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -29,6 +30,8 @@ type RabbitMQ struct {
 	mu   sync.Mutex
 	conn *amqp.Connection
 	read map[string][]broker.Message // by queue
+
+	newest string // the queue that Create declared last
 }
 
 const rabbitConfig = `listeners.tcp.1 = 127.0.0.1:%d
@@ -61,7 +64,7 @@ func NewRabbitMQ(t testing.TB) *RabbitMQ {
 		"RABBITMQ_MNESIA_BASE=" + s.dir + "/data", "RABBITMQ_LOG_BASE=" + s.dir, "RABBITMQ_LOGS=-",
 		"RUNNING_UNDER_SYSTEMD=true", // the script then replaces itself with the server, so that Kill reaches it
 	}
-	t.Cleanup(s.Kill)
+	t.Cleanup(s.kill)
 	s.Start()
 	return s
 }
@@ -89,8 +92,32 @@ func (s *RabbitMQ) Start() {
 	require.Fail(s.t, "rabbitmq-server does not answer", "%s", s.log.String())
 }
 
-// Kill ends the server with SIGKILL.
-func (s *RabbitMQ) Kill() { s.kill() }
+// Kill ends the server with SIGKILL, after it has stored the queues of Create. RabbitMQ 3 confirms
+// a durable queue before it is stored, and a crash in between loses the queue with its messages.
+func (s *RabbitMQ) Kill() {
+	s.mu.Lock()
+	queue := s.newest
+	s.mu.Unlock()
+	stored := func() bool { return queue == "" || s.hasStored(queue) }
+	require.Eventually(s.t, stored, startWithin, 20*time.Millisecond, "the queue %s is not on disk", queue)
+	s.kill()
+}
+
+// hasStored reports whether the metadata files name the queue: those of Mnesia, or of Khepri.
+// In Mnesia's log, the declaration counts only if the record of its commit follows.
+func (s *RabbitMQ) hasStored(queue string) bool {
+	for _, pattern := range []string{"*.LOG", "rabbit_durable_queue.*", "coordination/*/*.wal"} {
+		files, _ := filepath.Glob(filepath.Join(s.dir, "data", "*", pattern))
+		for _, file := range files {
+			b, _ := os.ReadFile(file) // The server may have replaced the file.
+			_, after, named := bytes.Cut(b, []byte(queue))
+			if named && (pattern != "*.LOG" || bytes.Contains(after, []byte("committed"))) {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // Channel opens a channel.
 func (s *RabbitMQ) Channel() *amqp.Channel {
@@ -103,8 +130,11 @@ func (s *RabbitMQ) Channel() *amqp.Channel {
 func (s *RabbitMQ) Create(queue string) {
 	ch := s.Channel()
 	defer ch.Close()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	_, err := ch.QueueDeclare(queue, true, false, false, false, nil)
 	require.NoError(s.t, err)
+	s.newest = queue
 }
 
 // Send publishes persistent messages with a message_id. The headers of a request become its properties.
