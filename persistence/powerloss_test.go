@@ -32,7 +32,9 @@ func TestPowerLoss(t *testing.T) {
 	last := map[int]uint64{}
 	owners := []*persisttest.Owner{persisttest.Own(t, s.Journal(0)), persisttest.Own(t, s.Journal(1))}
 	gaps := 0
-	for round := range 12 {
+	// Whether a round leaves a gap depends on the seed and on the times of the syncs.
+	const roundsMin, roundsMax = 12, 200
+	for round := 0; round < roundsMin || gaps == 0 && round < roundsMax; round++ {
 		for range 5 + r.IntN(60) {
 			id := r.IntN(damageIDs)
 			for _, own := range owners {
