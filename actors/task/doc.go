@@ -6,8 +6,10 @@
 //
 //	none      submitted        -> pending
 //	pending   claimed          -> running
+//	pending   refused          -> failed
 //	pending   cancel_asked     -> cancelled
 //	pending   expired          -> failed
+//	pending   supplied         -> completed
 //	running   step_done        -> pending
 //	running   answered         -> completed
 //	running   attempt_failed   -> pending

@@ -49,7 +49,7 @@ func (a *Answer) incomplete(step *TaskStep) Incomplete {
 // Incomplete says why the answer of a completed task is not complete. The result is empty for a
 // complete answer and for tasks in other states.
 func (r *Record) Incomplete() Incomplete {
-	if r.State != Completed || len(r.Answers) == 0 {
+	if r.State != Completed || len(r.Answers) == 0 || r.Supplied() != "" {
 		return ""
 	}
 	var last *TaskStep

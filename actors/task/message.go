@@ -13,6 +13,8 @@ type (
 
 		TraceState string `json:"trace_state,omitempty"` // W3C tracestate beside Trace
 		Baggage    string `json:"baggage,omitempty"`     // W3C baggage of the request
+
+		Outcome *Outcome `json:"outcome,omitempty"` // of a line that no engine is asked about
 	}
 	// Done is the answer of an attempt.
 	Done struct {

@@ -68,6 +68,8 @@ type Answer struct {
 	DataBytes    int64     `json:"data_bytes,omitempty"`
 	Part         *Part     `json:"part,omitempty"`   // of a step with a map
 	Second       *Place    `json:"second,omitempty"` // where a second run of the attempt made it; nil: it is of the engine that claimed it
+
+	Identity string `json:"identity,omitempty"` // of the model, for lines of batches; see engine.Identity
 }
 
 // Place is an engine of a node.
@@ -281,7 +283,7 @@ func (r Record) Apply(f Fact) (Record, error) {
 		r.Attempt, r.Epoch, r.Boot, r.Lease = f.Attempt, f.Epoch, f.Boot, f.Until
 		r.Tries++
 		r.Attempts = append(r.kept(), Attempt{Number: f.Attempt, Step: len(r.Answers), Node: f.Node, Engine: f.Engine, ClaimedAt: f.At})
-	case StepDone, Answered:
+	case StepDone, Answered, Supplied:
 		if f.Answer == nil {
 			return r, fault.New(fault.Corrupt, "task.apply", "", "%v without an answer", f.Event)
 		}

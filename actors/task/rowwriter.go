@@ -124,6 +124,7 @@ func (w *rowWriter) answer(a *Answer) {
 	w.signed("data_bytes", a.DataBytes)
 	pointer(w, "part", a.Part)
 	pointer(w, "second", a.Second)
+	w.text("identity", a.Identity)
 	w.buf.WriteByte('}')
 }
 

@@ -73,6 +73,7 @@ type LineRow struct {
 	Failed       bool // it goes into the error file
 	Incomplete   bool // It is completed, but its answer is cut off or empty.
 	Warned       bool // It is completed with a complete answer that has a warning.
+	Supplied     bool // It is completed, and no engine was asked.
 	Size         int  // bytes of its rendered line, the newline among them
 	PromptTokens int
 	OutputTokens int
@@ -87,6 +88,7 @@ const (
 	lineFailed = 1 << iota
 	lineIncomplete
 	lineWarned
+	lineSupplied
 )
 
 // Encode makes the row's value: a byte of flags, then numbers.
@@ -100,6 +102,9 @@ func (r LineRow) Encode() []byte {
 	}
 	if r.Warned {
 		b[0] |= lineWarned
+	}
+	if r.Supplied {
+		b[0] |= lineSupplied
 	}
 	for _, n := range []int{r.Size, r.PromptTokens, r.OutputTokens} {
 		b = binary.AppendUvarint(b, uint64(max(0, n)))
@@ -116,6 +121,7 @@ func ParseLineRow(b []byte) (r LineRow, ok bool) {
 		return r, false
 	}
 	r.Failed, r.Incomplete, r.Warned = b[0]&lineFailed != 0, b[0]&lineIncomplete != 0, b[0]&lineWarned != 0
+	r.Supplied = b[0]&lineSupplied != 0
 	b = b[1:]
 	for i, n := range []*int{&r.Size, &r.PromptTokens, &r.OutputTokens, &r.Cost} {
 		if i == 3 && len(b) == 0 { // it cost nothing, or an older program wrote it
@@ -133,7 +139,7 @@ func ParseLineRow(b []byte) (r LineRow, ok bool) {
 // lineRows are the rows that a task with a Line gets when it becomes final.
 func lineRows(r *task.Record, id string) []persistence.Index {
 	row := LineRow{Failed: r.State != task.Completed, Size: len(textio.Escape(AppendLine(r, nil, id)))}
-	row.Incomplete = r.Incomplete() != ""
+	row.Incomplete, row.Supplied = r.Incomplete() != "", r.Supplied() != ""
 	row.Warned = !row.Failed && !row.Incomplete && r.Warning() != ""
 	for _, a := range r.Answers {
 		row.PromptTokens += a.PromptTokens

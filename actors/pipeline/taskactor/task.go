@@ -97,9 +97,15 @@ func (t *Task) behavior(r task.Record) entity.Behavior[task.Record, task.Fact] {
 func (t *Task) none(c *context) {
 	switch m := c.Message().(type) {
 	case *task.Submit:
-		c.Commit(task.Fact{Event: task.Submitted, At: clock(c), Spec: m.Spec, Model: m.Model,
+		at := clock(c)
+		c.Commit(task.Fact{Event: task.Submitted, At: at, Spec: m.Spec, Model: m.Model,
 			Trace: m.Trace, TraceState: m.TraceState, Baggage: m.Baggage, Line: m.Line,
 			Fair: true, Dated: m.Spec.CallbackURL != "", Kept: m.Spec.Bytes() + len(m.Baggage)})
+		if m.Outcome != nil {
+			end := m.Outcome.Fact()
+			end.At = at
+			c.Commit(end)
+		}
 		c.Reply(task.Accepted{Version: 1, State: task.Pending})
 	case entity.Wake:
 	default:
