@@ -39,8 +39,9 @@ type Engine struct {
 	Concurrency int
 	Knee        bool // how much of Concurrency is worth it is found out
 	Prefetch    int
-	Price       engine.Price // of its tokens
-	Spare       int          // of Concurrency: what a tenant leaves to others, however many calls it has under way
+	Price       engine.Price    // of its tokens
+	Identity    engine.Identity // of its model; without one, its answers are not reused
+	Spare       int             // of Concurrency: what a tenant leaves to others, however many calls it has under way
 }
 
 // Options configure a System. Node, Store, Runner and Meter are needed.

@@ -115,6 +115,9 @@ func (w *Worker) launch(c actor.Context, r *run, engine Engine, trial bool) {
 			answer.Cost = w.Price.Of(answer.PromptTokens, answer.OutputTokens)
 			w.Meter.Cost.WithLabelValues(w.Engine.Name()).Add(answer.Cost)
 			w.Meter.Tenants.Tokens(tenant.Of(r.ID), answer.PromptTokens, answer.OutputTokens)
+			if r.Record.Line != nil {
+				answer.Identity = w.Identity.Of(r.Record.Lane().Model, serves)
+			}
 			err = w.check(r.Work, &answer)
 		}
 		w.end(r, answer, err)

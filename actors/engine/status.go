@@ -31,6 +31,9 @@ type EngineState struct {
 	Took     time.Duration // all Answered together
 
 	Unrecorded int // answers on their way to their tasks
+
+	Identity Identity
+	Price    Price
 }
 
 // Status carries an EngineState from its inference actor to readers.
@@ -59,4 +62,9 @@ func (s *Status) set(f func(*EngineState)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(&s.s)
+}
+
+// Describe adds what never changes about the engine.
+func (s *Status) Describe(id Identity, price Price) {
+	s.set(func(e *EngineState) { e.Identity, e.Price = id, price })
 }

@@ -33,6 +33,7 @@ type WorkerOptions struct {
 	Knee        bool            // an engine that may let requests wait inside itself: it is found out how many at once are worth it
 	Prefetch    int             // works claimed ahead, so that a freed slot never waits for a commit
 	Price       Price           // of its tokens
+	Identity    Identity        // of its model
 	Spare       int             // slots that a tenant leaves to others, however many works it has; less than Concurrency
 	Idle        chan<- struct{} // closed once it is to Retire and nothing of it is under way; nil: nobody asks it to
 	Dispatcher  *actor.PID

@@ -104,9 +104,11 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 	if c.Cost != nil {
 		price = engine.Price{Input: c.Cost.Input, Output: c.Cost.Output}
 	}
+	identity := identityOf(c, model.path)
 	for _, e := range es {
 		m.engines = append(m.engines, actors.Engine{Engine: engine.WithAliases(e, aliases), Endpoints: endpoints, Named: named,
-			Price: price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
+			Identity: identity,
+			Price:    price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
 	}
 	return m, nil
 }
