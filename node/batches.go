@@ -5,7 +5,9 @@ import (
 	"os"
 
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
+	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/node/member"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -30,7 +32,11 @@ func (n *Node) openBulk() error {
 		Ended:   func(status string) { n.meter.BulkEnded.WithLabelValues(status).Inc() },
 		Admit:   n.poster.Admit,
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
-		Tables: func(t *batch.Table) error {
+		Engines: n.batchEngines, Reserve: n.admitBytes,
+		Tables: func(t *batch.Table, job bool) error {
+			if job {
+				return member.VersionGate(n.svc.members(), member.LevelJobs, "a table with the answer cache or with dependent questions")
+			}
 			if t.HeaderRow != 0 || t.NoHeader {
 				return member.VersionGate(n.svc.members(), member.LevelHeaders, "a table with header_row or no_header")
 			}
@@ -43,4 +49,37 @@ func (n *Node) openBulk() error {
 	})
 	n.files.Outputs(n.batches)
 	return nil
+}
+
+// engineModel is what the table jobs of other nodes need to know about an engine.
+type engineModel struct {
+	Serving  taskservice.Serving
+	Identity engine.Identity
+	Slots    int
+	Seconds  float64
+	Price    engine.Price
+}
+
+// engineModels describes the engines of this node that take work.
+func (s *service) engineModels() (all []engineModel) {
+	for _, e := range s.sys.Engines() {
+		if !e.Draining {
+			all = append(all, engineModel{taskservice.ServingOf(e), e.Identity, e.Limit, e.Took.Seconds() / max(1, float64(e.Answered)),
+				e.Price})
+		}
+	}
+	return all
+}
+
+// batchEngines asks all living nodes for their engines. A node that does not answer has none, so
+// that answers of its models are asked again rather than wrongly reused.
+func (n *Node) batchEngines(ctx context.Context) batch.Engines {
+	all := batch.Engines{DefaultModel: n.settings().DefaultModel()}
+	for _, t := range n.svc.ask(ctx, n.sys.Router.Alive()) {
+		for _, e := range t.Models {
+			all.All = append(all.All, batch.Engine{Identity: e.Identity, Models: e.Serving.Models, Takes: e.Serving.Takes,
+				Slots: e.Slots, Seconds: e.Seconds, Price: e.Price})
+		}
+	}
+	return all
 }

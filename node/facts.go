@@ -35,6 +35,7 @@ type facts struct {
 	Now          time.Time            `json:"now,omitzero"`
 	Shared       map[string]string    `json:"shared,omitempty"`       // config.Config.Shared
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // when they expire
+	Models       []engineModel        `json:"models,omitempty"`
 }
 
 // owned is a shard that a node owns.
@@ -47,7 +48,7 @@ type owned struct {
 
 func (s *service) facts() facts {
 	f := facts{Version: s.version, Started: s.started, Groups: s.store.Groups(), Engines: s.engines(), Space: s.store.Space(), Ended: s.sys.Tenants().Ended(),
-		Now: s.now(), Shared: s.shared(), Certificates: s.expiry()}
+		Now: s.now(), Shared: s.shared(), Certificates: s.expiry(), Models: s.engineModels()}
 	for _, o := range s.sys.Shards.Owners() {
 		f.Owned = append(f.Owned, owned{o.Shard(), o.Term(), o.Epoch(), o.Since()})
 	}

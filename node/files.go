@@ -14,18 +14,21 @@ func (n *Node) openFiles() {
 	n.files.Reserves(func() bool {
 		return n.member == nil || member.VersionGate(n.member.Known(), member.LevelReservations, "a reservation of bytes") == nil
 	})
-	n.files.Admits(func(ctx context.Context, whose string, bytes int64) (func(bool), error) {
-		err := n.sys.Quota.Admit(ctx, whose, 0, 0, int(bytes))
-		n.svc.Limited(whose, err)
-		if err != nil {
-			return nil, err
+	n.files.Admits(n.admitBytes)
+}
+
+// admitBytes is the file.Admit of the quotas.
+func (n *Node) admitBytes(ctx context.Context, whose string, bytes int64) (func(bool), error) {
+	err := n.sys.Quota.Admit(ctx, whose, 0, 0, int(bytes))
+	n.svc.Limited(whose, err)
+	if err != nil {
+		return nil, err
+	}
+	return func(kept bool) {
+		fresh := 0
+		if kept {
+			fresh = int(bytes)
 		}
-		return func(kept bool) {
-			fresh := 0
-			if kept {
-				fresh = int(bytes)
-			}
-			n.sys.Quota.Settled(whose, 0, 0, int(bytes), fresh)
-		}, nil
-	})
+		n.sys.Quota.Settled(whose, 0, 0, int(bytes), fresh)
+	}, nil
 }

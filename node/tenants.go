@@ -85,7 +85,7 @@ func (t tenantBatches) Say(ctx context.Context, id string, msg any) (batch.State
 }
 
 // Retry makes a batch of another's failed lines.
-func (t tenantBatches) Retry(ctx context.Context, id, of string, again batch.Again) (batch.State, error) {
+func (t tenantBatches) Retry(ctx context.Context, id, of string, again batch.Again) (batch.Item, error) {
 	return t.all.Retry(ctx, tenant.Own(ctx, id), tenant.Own(ctx, of), again)
 }
 
@@ -97,6 +97,36 @@ func (t tenantBatches) Used(ctx context.Context, id string) (string, error) {
 // Preview reads the start of a table.
 func (t tenantBatches) Preview(ctx context.Context, file string, rows int, read tablefile.Options) (*batch.Preview, error) {
 	return t.all.Preview(ctx, tenant.Own(ctx, file), rows, read)
+}
+
+// Rows returns a page of the table of a batch.
+func (t tenantBatches) Rows(ctx context.Context, id string, query batch.RowQuery) (*batch.RowPage, error) {
+	return t.all.Rows(ctx, tenant.Own(ctx, id), query)
+}
+
+// Correct sets cells of a job, or asks for them again.
+func (t tenantBatches) Correct(ctx context.Context, id string, cells []batch.Correction, start bool) (batch.Item, error) {
+	return t.all.Correct(ctx, tenant.Own(ctx, id), cells, start)
+}
+
+// Estimate says what a table would take.
+func (t tenantBatches) Estimate(ctx context.Context, file string, table *batch.Table) (*batch.Estimate, error) {
+	return t.all.Estimate(ctx, tenant.Own(ctx, file), table)
+}
+
+// NewPrompts lists the prompts of a table that the cache has no answer for.
+func (t tenantBatches) NewPrompts(ctx context.Context, file string, table *batch.Table, f func(batch.KnownAnswer) error) error {
+	return t.all.NewPrompts(ctx, tenant.Own(ctx, file), table, f)
+}
+
+// ImportAnswers adds answers to the cache.
+func (t tenantBatches) ImportAnswers(ctx context.Context, table *batch.Table, answers []batch.KnownAnswer) error {
+	return t.all.ImportAnswers(ctx, table, answers)
+}
+
+// ClearAnswers empties the cache.
+func (t tenantBatches) ClearAnswers(ctx context.Context, corrections bool) (int, error) {
+	return t.all.ClearAnswers(ctx, corrections)
 }
 
 // Content opens what a batch gives.

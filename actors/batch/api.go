@@ -91,8 +91,9 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 			return State{}, err
 		}
 	}
-	if h.Table != nil && b.o.Tables != nil {
-		if err := b.o.Tables(h.Table); err != nil {
+	own := *h
+	if h.Table != nil {
+		if err := b.o.admitTable(h); err != nil {
 			return State{}, err
 		}
 	}
@@ -104,7 +105,7 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 		return State{}, fault.New(fault.Invalid, "bulk.create", "input_file_id", "has the purpose %q: upload the file with the purpose %q", in.Purpose, file.PurposeBatch)
 	}
 	if h.Table != nil && h.Cells == "" {
-		if err := b.checkTable(ctx, h); err != nil {
+		if err := b.checkTable(ctx, id, &own); err != nil {
 			return State{}, err
 		}
 	}
@@ -115,10 +116,9 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 	if err := b.o.Served(ctx, endpoint); err != nil {
 		return State{}, err
 	}
-	own := *h
 	own.Trace, own.TraceState, own.Baggage = string(trace.From(ctx)), string(trace.StateFrom(ctx)), string(trace.BaggageFrom(ctx))
 	m := Create{Header: &own}
-	s, w, err := b.kind.First(id, m, b.o.Now)
+	s, w, err := b.o.kind.First(id, m, b.o.Now)
 	if err != nil {
 		return State{}, err
 	}
@@ -130,11 +130,13 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 }
 
 // Get folds the batch's journal; it wakes nothing.
-func (b *Batches) Get(ctx context.Context, id string) (State, error) {
+func (b *Batches) Get(ctx context.Context, id string) (State, error) { return b.o.load(ctx, id) }
+
+func (o *Options) load(ctx context.Context, id string) (State, error) {
 	if id == "" || len(id) > persistence.KeyMax {
 		return State{}, noSuch(id)
 	}
-	s, seq, err := b.kind.Load(cluster.Reader{Context: ctx, Router: b.o.Router}, id)
+	s, seq, err := o.kind.Load(cluster.Reader{Context: ctx, Router: o.Router}, id)
 	if err == nil && seq == 0 {
 		err = noSuch(id)
 	}
@@ -220,8 +222,31 @@ type Again struct {
 	Priority *task.Priority
 }
 
-// Retry makes a batch of the lines of a final one that did not complete. Its input is a new file with those lines.
-func (b *Batches) Retry(ctx context.Context, id, of string, again Again) (State, error) {
+// apply changes the header of a retry, and validates it.
+func (a Again) apply(h *Header) error {
+	h.Window, h.Priority = cmp.Or(a.Window, h.Window), cmp.Or(a.Priority, h.Priority)
+	return h.Validate()
+}
+
+func notEnded(id string, s State) error {
+	return fault.New(fault.Conflict, "bulk.retry", id, "a batch with status %q cannot be retried", s.Phase.Status()).
+		WithRemedy("wait until it has ended, or cancel it")
+}
+
+// Retry asks again what a final batch has no answer for. A job gets another run, whose id follows
+// from the job. Any other batch gets a successor with this id.
+func (b *Batches) Retry(ctx context.Context, id, of string, again Again) (Item, error) {
+	old, err := b.Get(ctx, of)
+	if err == nil && old.Header.Job != nil {
+		return b.retryJob(ctx, id, of, again)
+	}
+	s, err := b.retryLines(ctx, id, of, again)
+	return Item{id, s}, err
+}
+
+// retryLines makes a batch of the lines of a final one that did not complete. Its input is a new
+// file with those lines.
+func (b *Batches) retryLines(ctx context.Context, id, of string, again Again) (State, error) {
 	if s, err := b.Get(ctx, id); err == nil && s.Header.RetryOf == of {
 		return s, nil // asked for again, under the same idempotency key
 	}
@@ -232,7 +257,7 @@ func (b *Batches) Retry(ctx context.Context, id, of string, again Again) (State,
 	total, completed, _ := old.Counts()
 	switch {
 	case !old.Phase.Final():
-		return State{}, fault.New(fault.Conflict, "bulk.retry", of, "a batch with status %q cannot be retried", old.Phase.Status()).WithRemedy("wait until it has ended, or cancel it")
+		return State{}, notEnded(of, old)
 	case total == 0 && old.Header.Table == nil || old.Phase == Failed:
 		return State{}, fault.New(fault.Invalid, "bulk.retry", "", "the batch has no lines, because its input was refused: %s", of).WithRemedy("upload a corrected file and create a batch from it")
 	case total == completed:
@@ -244,13 +269,7 @@ func (b *Batches) Retry(ctx context.Context, id, of string, again Again) (State,
 	}
 	h := *old.Header
 	h.RetryOf = of
-	if again.Window != "" {
-		h.Window = again.Window
-	}
-	if again.Priority != nil {
-		h.Priority = again.Priority
-	}
-	if err := h.Validate(); err != nil { // before a file is made of it
+	if err := again.apply(&h); err != nil { // before a file is made of it
 		return State{}, err
 	}
 	failed := newRanks(total)
@@ -263,7 +282,7 @@ func (b *Batches) Retry(ctx context.Context, id, of string, again Again) (State,
 		}
 		s, err := b.Create(ctx, id, &h)
 		if err != nil && !fault.KindOf(err).Retryable() { // else it may be there
-			err = errors.Join(err, b.o.dropTable(ctx, id))
+			err = errors.Join(err, b.o.dropTable(ctx, id, 0))
 		}
 		return s, err
 	}

@@ -191,12 +191,13 @@ func TestRetry(t *testing.T) {
 	id := p.create(input(30), plain)
 	p.check(id, 30)
 	next := batch.NewID()
-	s, err := p.batches.Retry(ctx, next, id, batch.Again{})
+	retried, err := p.batches.Retry(ctx, next, id, batch.Again{})
+	s := retried.State
 	require.NoError(t, err)
 	require.Equal(t, id, s.Header.RetryOf)
 	same, err := p.batches.Retry(ctx, next, id, batch.Again{})
 	require.NoError(t, err)
-	require.Equal(t, s.Header.InputFile, same.Header.InputFile)
+	require.Equal(t, s.Header.InputFile, same.State.Header.InputFile)
 	p.final(next)
 	errors, _ := p.read(next, batch.PartErrors)
 	var ids []string

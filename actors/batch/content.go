@@ -62,22 +62,9 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 	if s.Header.Table == nil {
 		return b.flat(ctx, []string{id}, []uint64{s.Reach}, format, false), nil
 	}
-	if s.Phase == Failed {
-		why := "its table was refused"
-		if len(s.Errors) > 0 {
-			why = s.Errors[0].Message
-		}
-		return nil, fault.New(fault.Conflict, "bulk.content", id, "the batch has no answers: %s", why)
-	}
-	q, err := s.Header.Table.questions()
+	x, _, err := b.openAnswered(ctx, id)
 	if err != nil {
 		return nil, err
-	}
-	x := &answered{b: b, ctx: ctx, s: &s, q: q, batches: []string{id}, reaches: []uint64{s.Reach}}
-	if s.Header.Cells != "" {
-		if err := x.openCells(); err != nil {
-			return nil, err
-		}
 	}
 	t, in, err := x.open(format)
 	if errors.Is(err, errReadDifferently) {
@@ -93,6 +80,39 @@ func (b *Batches) Content(ctx context.Context, id, format string) (*Content, err
 		write: func(w io.Writer) error { return t.cause(x.write(w, format)) }}, nil
 }
 
+// openAnswered opens the answers of a batch with a table. It also returns the newest run of a job.
+func (b *Batches) openAnswered(ctx context.Context, id string) (*answered, Item, error) {
+	shown, newest, err := b.shown(ctx, id)
+	if err != nil {
+		return nil, newest, err
+	}
+	s := &shown.State
+	switch {
+	case s.Header.Table == nil:
+		return nil, newest, fault.New(fault.Conflict, "bulk.content", id, "the batch has no table").WithRemedy("download its output file")
+	case s.Phase == Failed:
+		why := "its table was refused"
+		if len(s.Errors) > 0 {
+			why = s.Errors[0].Message
+		}
+		return nil, newest, fault.New(fault.Conflict, "bulk.content", id, "the batch has no answers: %s", why)
+	}
+	x := &answered{b: b, ctx: ctx, s: s, batches: []string{shown.ID}, reaches: []uint64{s.Reach}}
+	if x.q, err = s.Header.questions(); err != nil {
+		return nil, newest, err
+	}
+	if p := s.Header.plan(); p != nil {
+		var head planHead
+		head, err = b.o.readPlanHead(ctx, p)
+		x.plan, x.planned = &head, head.Planned
+		x.head = cellsHead{Columns: head.Columns, Wide: head.Wide, Refused: p.Refused, Rows: p.Rows, Counted: true, Rules: head.Rules}
+	} else if s.Header.Cells != "" {
+		err = x.openCells()
+		x.planned = x.head.Rows
+	}
+	return x, newest, err
+}
+
 // answered reads a table with its answers.
 type answered struct {
 	b       *Batches
@@ -105,7 +125,9 @@ type answered struct {
 	batches []string      // this one, and those that it retries
 	reaches []uint64      // State.Reach of each of them
 	notes   columns.Notes // that the retried batches need
-	cells   *cellsReader  // nil: nothing is asked yet
+	cells   *cellsReader  // nil: nothing is asked yet, or the batch is a job
+	plan    *planHead     // of a job that has one
+	planned uint64        // rows that have cells
 	kept    answers
 }
 
@@ -118,20 +140,20 @@ func (x *answered) open(format string) (*openTable, file.Info, error) {
 		return nil, file.Info{}, errReadDifferently
 	}
 	open := func() (*openTable, file.Info, error) {
-		return x.b.o.openTable(x.ctx, x.s.Header.Input(), x.s.Header.Table.options(x.q), purpose{format: format})
+		return x.b.o.openTable(x.ctx, x.s.Header.Input(), x.s.Header.options(x.q), purpose{format: format})
 	}
 	t, in, err := open()
 	switch {
 	case err != nil:
 		return nil, in, err
-	case x.cells != nil:
+	case x.s.Header.Cells != "":
 		return t, in, nil
 	case !t.IsJSON() && !x.s.Header.Table.NoHeader:
 		x.head.Columns = t.Columns()
 		return t, in, nil
 	}
 	// The table is not expanded yet, and any of its rows may add columns.
-	err = x.q.Walk(t.Source, x.s.Header.Table.Rows, func(tablefile.Row, []string) error { return context.Cause(x.ctx) })
+	err = x.walkUnplanned(t.Source, func(tablefile.Row, *plannedRow) error { return context.Cause(x.ctx) })
 	x.head.Columns = t.Columns()
 	if err = errors.Join(t.cause(err), t.Close()); err != nil {
 		return nil, in, err
@@ -194,55 +216,34 @@ func (x *answered) write(w io.Writer, format string) error {
 	if err != nil {
 		return err
 	}
-	var chunk []asked
-	size, rows := 0, uint64(0)
-	err = x.walk(func(row tablefile.Row, questions []string) error {
-		if rows++; x.cells != nil && rows > x.head.Rows {
-			return errReadDifferently
+	var rows []tablefile.Row
+	var chunk []*plannedRow
+	size := 0
+	flush := func() error {
+		answers, err := x.answersOf(chunk)
+		for i := 0; i < len(chunk) && err == nil; i++ {
+			err = out.Write(rows[i], answers[i])
 		}
-		a := asked{row: row, cells: make([]cell, len(questions)), reasons: make([]string, len(questions))}
-		for i, q := range questions {
-			if x.cells != nil {
-				var err error
-				if a.cells[i], err = x.cells.next(); err != nil {
-					return fault.New(fault.Corrupt, "bulk.content", x.s.Header.Cells, "does not fit the table: %w", err)
-				}
-			}
-			if a.cells[i].refused && x.expandedEarlier() {
-				a.reasons[i] = earlierRefusal
-			} else if a.cells[i].refused {
-				a.reasons[i] = fault.Sentence(x.q.Validate(x.q.Spec(i, q)))
-			}
-		}
-		chunk = append(chunk, a)
-		for _, c := range row.Cells {
-			size += 16 + len(c) // with the string header
+		rows, chunk, size = rows[:0], chunk[:0], 0
+		return err
+	}
+	err = x.walk(func(row tablefile.Row, r *plannedRow) error {
+		rows, chunk, size = append(rows, row), append(chunk, r), size+cellBytes(row.Cells)
+		for _, c := range r.answers {
+			size += len(c.known.Text)
 		}
 		if len(chunk) < contentRows && size < contentBytes {
 			return nil
 		}
-		err := x.flush(out, chunk)
-		chunk, size = chunk[:0], 0
-		return err
+		return flush()
 	})
-	if err == nil && rows < x.head.Rows {
-		err = errReadDifferently
-	}
 	if err == nil {
-		err = x.flush(out, chunk)
+		err = flush()
 	}
 	if err != nil {
 		stop.stopped = true // Close releases what the writer holds, but must not complete the file.
 	}
 	return cmp.Or(err, out.Close())
-}
-
-// walk calls f with each row that the content has.
-func (x *answered) walk(f func(row tablefile.Row, questions []string) error) error {
-	if x.expandedEarlier() {
-		return x.walkEarlier(x.t.Source, f)
-	}
-	return x.q.Walk(x.t.Source, x.s.Header.Table.Rows, f)
 }
 
 // stoppable drops what is written after a failure, so that a client gets the error if it has got
@@ -272,37 +273,28 @@ func (x *answered) neededNotes() (notes columns.Notes, err error) {
 	return notes, err
 }
 
-// asked is a row whose answers are read with those of others.
-type asked struct {
-	row     tablefile.Row
-	cells   []cell
-	reasons []string
-}
-
-func (x *answered) flush(out *columns.Writer, chunk []asked) error {
+// answersOf returns an Answer for each question about each row.
+func (x *answered) answersOf(rows []*plannedRow) ([][]columns.Answer, error) {
 	var cells []cell
-	for _, a := range chunk {
-		cells = append(cells, a.cells...)
+	for _, r := range rows {
+		for _, c := range r.answers {
+			cells = append(cells, c.cell)
+		}
 	}
 	found, err := x.load(cells)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, a := range chunk {
-		all := make([]columns.Answer, len(a.cells))
-		for i, c := range a.cells {
-			switch {
-			case c.refused:
-				all[i].Failure = a.reasons[i]
-			case c.line >= 0:
-				all[i] = found[c]
+	all := make([][]columns.Answer, len(rows))
+	for n, r := range rows {
+		all[n] = make([]columns.Answer, len(r.answers))
+		for i, c := range r.answers {
+			if all[n][i] = c.known; c.line >= 0 {
+				all[n][i] = found[c.cell]
 			}
 		}
-		if err := out.Write(a.row, all); err != nil {
-			return err
-		}
 	}
-	return nil
+	return all, nil
 }
 
 // load returns the answers to cells.
@@ -325,7 +317,7 @@ func (x *answered) load(cells []cell) (map[cell]columns.Answer, error) {
 	for i, c := range missing {
 		ids[i] = LineID(x.batches[c.batch], uint64(c.line))
 	}
-	recs, err := x.b.records(x.ctx, ids)
+	recs, err := x.b.o.records(x.ctx, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -342,7 +334,12 @@ func (x *answered) load(cells []cell) (map[cell]columns.Answer, error) {
 
 // answerOf is what a line brought; ended: there will be no more.
 func answerOf(r *task.Record, ended bool) columns.Answer {
-	switch {
+	switch supplied := r.Supplied(); {
+	case supplied == task.FinishSkipped:
+		return columns.Answer{Skipped: true}
+	case supplied != "":
+		return columns.Answer{Text: r.Text(), Answered: true, Warning: r.Warning(),
+			Reused: supplied == task.FinishReused, Corrected: supplied == task.FinishCorrected}
 	case r.State == task.Completed:
 		return columns.AnswerOf(r.Text(), r.Warning(), r.Incomplete() == "")
 	case r.State.Final() && r.Error != nil:
@@ -423,7 +420,7 @@ func (b *Batches) flat(ctx context.Context, batches []string, reaches []uint64, 
 					ids = append(ids, LineID(id, n))
 				}
 				var recs []task.Record
-				recs, err = b.records(ctx, ids)
+				recs, err = b.o.records(ctx, ids)
 				for i := range recs {
 					if err == nil && recs[i].State.Final() {
 						r := result.Of(tenant.Bare(ids[i]), &recs[i], prompts)

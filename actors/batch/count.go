@@ -25,7 +25,11 @@ const (
 // look is count, and now and then a recount. An end may have been put into its index behind what was counted: by a node of the
 // version before, that was stopped between reading its clock and adding the append, for longer than Page.Complete allows for.
 func (d *worker) look(ctx context.Context, p Progress) (next Progress, more bool, err error) {
-	if next, more, err = d.count(ctx, p); err != nil {
+	next, ended, more, err := d.count(ctx, p)
+	if err == nil {
+		err = d.harvest(ctx, ended)
+	}
+	if err != nil {
 		return p, false, err
 	}
 	now := d.Now()
@@ -76,8 +80,8 @@ func (d *worker) recount(ctx context.Context, p *Progress) error {
 }
 
 // count adds to p the lines that ended since, as far as nothing can turn up before them any more. more tells that there were more
-// than one look could take.
-func (d *worker) count(ctx context.Context, p Progress) (next Progress, more bool, err error) {
+// than one look could take. ended has the numbers of the added lines.
+func (d *worker) count(ctx context.Context, p Progress) (next Progress, ended []uint64, more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, countWithin)
 	defer cancel()
 	p.Ends = slices.Grow(slices.Clone(p.Ends), d.Router.Shards()-len(p.Ends))[:d.Router.Shards()]
@@ -108,6 +112,10 @@ func (d *worker) count(ctx context.Context, p Progress) (next Progress, more boo
 			}
 			p.Ends[shard] = mark
 			p.add(tally)
+			for _, row := range page.Rows[:tally.Ended()] {
+				_, _, number, _ := taskactor.ParseLineEndKey(row.Key) // tallyOf has parsed it.
+				ended = append(ended, number)
+			}
 			more = more || all && !page.Ended
 		})
 	}
@@ -115,7 +123,7 @@ func (d *worker) count(ctx context.Context, p Progress) (next Progress, more boo
 	if fails < len(p.Ends) { // the others are counted; this one will be
 		err = nil
 	}
-	return p, more, err
+	return p, ended, more, err
 }
 
 // tallyOf adds up the rows of a page that are settled, and returns the last one of them. all tells that all of them are.
@@ -161,6 +169,9 @@ func (t *Tally) one(r taskactor.LineRow) {
 	if r.Warned {
 		t.Warned++
 	}
+	if r.Supplied {
+		t.Supplied++
+	}
 	t.PromptTokens += int64(r.PromptTokens)
 	t.OutputTokens += int64(r.OutputTokens)
 	t.Cost += int64(r.Cost)
@@ -171,6 +182,7 @@ func (t *Tally) add(o Tally) {
 	t.Failed += o.Failed
 	t.Incomplete += o.Incomplete
 	t.Warned += o.Warned
+	t.Supplied += o.Supplied
 	t.OutputBytes += o.OutputBytes
 	t.ErrorBytes += o.ErrorBytes
 	t.PromptTokens += o.PromptTokens

@@ -70,6 +70,9 @@ func (d *worker) expand(ctx context.Context, s State) error {
 		}
 	}
 	s, err := d.reportStep(ctx, stepBegan)
+	if err == nil && s.Header.Job != nil {
+		s, err = d.report(ctx, Fact{Event: Planning}, nil)
+	}
 	if err == nil && s.Phase == Expanding {
 		err = d.judged(ctx, s, d.expansion)
 	}

@@ -12,6 +12,7 @@
 //	none        created      -> validating
 //	none        tabled       -> expanding
 //	expanding   expanded     -> validating
+//	expanding   planning     -> expanding
 //	expanding   rejected     -> failed
 //	expanding   paused       -> expanding
 //	expanding   resumed      -> expanding
@@ -58,6 +59,14 @@
 // The input may be a table with questions about its rows (Table). It is first made a file of lines, which is the batch's input from then on, and a file that says
 // which line answers which cell. WriteTable writes the table with the answers. The phase and the event of that are their own, so that a program from before them
 // leaves such a batch alone.
+//
+// A table that uses the answer cache, or whose questions need other answers, is a Job:
+//
+//	table ──► planner ──► known answers ──────────────────────────► plan: rows with their cells
+//	             ▲   └──► lines ──► dependentFeeder ──► tasks ──► harvest ──┐
+//	             └──────────────────── answercache ◄── corrections ◄────────┘
+//
+// A retry or a correction plans the table again, as another batch, and so asks only what changed.
 //
 // Left to others: the tasks themselves, and the rows of their lines (actors/pipeline/taskactor); the files (actors/file); HTTP (node/api/openai).
 package batch

@@ -48,7 +48,7 @@ type Files interface {
 	DeleteInner(ctx context.Context, key string) error
 }
 
-// Options of Batches. All are needed but Hooks, Post, Counted, Ended and Tables.
+// Options of Batches. All are needed but Hooks, Post, Counted, Ended, Tables and Reserve.
 type Options struct {
 	Router     Router
 	Files      Files
@@ -68,8 +68,11 @@ type Options struct {
 	Now        func() time.Time
 	Log        *slog.Logger
 
-	Tables func(*Table) error // refuses a table while not all nodes know its fields; nil: they do
+	Tables  func(t *Table, job bool) error    // refuses a table while not all nodes know its features; nil: they do
+	Engines func(ctx context.Context) Engines // as they are now
+	Reserve file.Admit                        // refuses bytes above the quota of a tenant; nil: there is none
 
+	kind     *entity.Kind[State, Fact]
 	children *children     // processes that read tables
 	suspect  chan struct{} // full while a batch is expanded that has ended a process before
 	process  string        // identifies this process in State.Expanders
@@ -79,7 +82,6 @@ type Options struct {
 // Batches drives the batches whose shards this node owns, and is how clients reach all of them. It is safe for many goroutines.
 type Batches struct {
 	o    Options
-	kind *entity.Kind[State, Fact]
 	jobs *driver.Pool
 
 	telling *callback.Pool
@@ -106,12 +108,12 @@ func New(o Options) *Batches {
 		return (&worker{Options: &b.o, Job: j}).run(ctx)
 	}})
 	b.Tune(o.Hooks, o.Window, o.DriversMax)
-	b.kind = newKind(b)
+	b.o.kind = newKind(b)
 	return b
 }
 
 // Kind is to be registered with the cluster.
-func (b *Batches) Kind() cluster.Kind { return b.kind.Register() }
+func (b *Batches) Kind() cluster.Kind { return b.o.kind.Register() }
 
 // Start begins to drive the batches.
 func (b *Batches) Start() { b.jobs.Start() }
@@ -129,6 +131,8 @@ type worker struct {
 
 	quiet    time.Time     // no line has ended since; see look
 	patience time.Duration // until a recount
+
+	harvester *harvester // nil: the batch is no job
 }
 
 // run does what the batch's phase asks for until that is final, or nothing is left to do.

@@ -2,18 +2,15 @@ package batch
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
-	"github.com/open-autoglm/autoglm/actors/format/tablefile"
-	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -22,13 +19,14 @@ import (
 func linesKey(batch string) string { return "lines of " + batch }
 func cellsKey(batch string) string { return "cells of " + batch }
 
-// dropTable deletes what was made of a batch's table.
-func (o *Options) dropTable(ctx context.Context, batch string) error {
+// dropTable deletes what was made of a batch's table. expansions is State.Expansions.
+func (o *Options) dropTable(ctx context.Context, batch string, expansions int) error {
 	ctx = tenant.With(ctx, tenant.Of(batch))
-	return errors.Join(o.Files.DeleteInner(ctx, linesKey(batch)), o.Files.DeleteInner(ctx, cellsKey(batch)))
+	return errors.Join(o.Files.DeleteInner(ctx, linesKey(batch)), o.Files.DeleteInner(ctx, cellsKey(batch)),
+		o.dropPlans(ctx, batch, expansions))
 }
 
-// expansion stores the lines and the cells of the table. All of it may be done again: the files are the same.
+// expansion stores the lines and the cells of the table. All of it may be done again.
 func (d *worker) expansion(ctx context.Context, s State) (Fact, error) {
 	ctx = tenant.With(ctx, tenant.Of(d.ID))
 	f, err := d.store(ctx, s)
@@ -42,128 +40,135 @@ func (d *worker) expansion(ctx context.Context, s State) (Fact, error) {
 	return Fact{Event: Rejected, Errors: []Problem{p}}, nil
 }
 
-func (d *worker) store(ctx context.Context, s State) (Fact, error) {
-	q, err := s.Header.Table.questions()
-	if err != nil {
-		return Fact{}, err
-	}
-	t, _, err := d.openTable(ctx, s.Header.InputFile, s.Header.Table.options(q), purpose{expansion: true})
-	if err != nil {
-		return Fact{}, err
-	}
-	defer t.Close()
-	cells, err := newCellsWriter(d.Dir, 1)
-	if err != nil {
-		return Fact{}, err
-	}
-	defer cells.close()
-	x := &expander{q: q, seen: newSeen(d.Dir, uniqueMax), cells: cells}
-	defer x.seen.close()
-	r, w := io.Pipe()
-	walked := make(chan error, 1)
-	go func() {
-		x.out = bufio.NewWriterSize(w, 64<<10)
-		err := q.Walk(t.Source, s.Header.Table.Rows, func(row tablefile.Row, questions []string) error {
-			news, err := d.changed(ctx, Expanding)
-			switch {
-			case err != nil:
-				return err
-			case news:
-				return errChanged
-			case ctx.Err() != nil:
-				return context.Cause(ctx)
-			}
-			return x.row(row, questions)
-		})
-		if err == nil {
-			err = x.out.Flush()
-		}
-		err = t.cause(err)
-		w.CloseWithError(err)
-		walked <- err
-	}()
-	lines, err := d.Files.PutInner(ctx, linesKey(d.ID), r)
-	_ = r.CloseWithError(errStored) // ends a walk that goes on
-	switch walk := <-walked; {
-	case errors.Is(walk, errChanged):
-		return Fact{}, nil
-	case walk != nil && !errors.Is(walk, errStored): // the reason why nothing was stored
-		return Fact{}, walk
-	case err != nil:
-		return Fact{}, err
-	}
-	if err := q.CheckOutput(t.Source, tablefile.Output{Format: tablefile.CSV, Columns: t.Columns()}, columns.Notes{}); err != nil {
-		return Fact{}, err
-	}
-	head := cellsHead{Columns: t.Columns(), Wide: x.wide || slices.ContainsFunc(t.Columns(), columns.Wide),
-		Refused: x.refused, Rows: x.rows,
-		Counted: true, Rules: currentRules, guarded: t.DiffersFromEarlier}
-	body, err := cells.reader(head)
-	if err != nil {
-		return Fact{}, err
-	}
-	stored, err := d.Files.PutInner(ctx, cellsKey(d.ID), body)
-	if err != nil {
-		return Fact{}, err
-	}
-	h := *s.Header
-	h.TableFile, h.InputFile, h.Cells = h.InputFile, lines.ID, stored.ID
-	h.TableNotes = t.Notes
-	return Fact{Event: Expanded, Header: &h}, nil
-}
-
 var (
 	errChanged = fault.New(fault.Conflict, "bulk.expand", "", "the batch has changed")
 	errStored  = fault.New(fault.Conflict, "bulk.expand", "", "no more lines are stored")
 )
 
-// expander makes the questions of rows lines, each question once.
-type expander struct {
-	q       *columns.Questions
-	out     *bufio.Writer
-	seen    *seen
-	cells   *cellsWriter
-	lines   uint64
-	rows    uint64
-	refused uint64 // questions that cannot be a task, like one that is too long
-	wide    bool
+func (d *worker) store(ctx context.Context, s State) (Fact, error) {
+	h, write := *s.Header, d.storeCells
+	if h.Job != nil {
+		if err := errors.Join(d.awaitEarlierRun(ctx, &h), d.dropPlans(ctx, d.ID, s.Expansions-1)); err != nil {
+			return Fact{}, err
+		}
+		write = func(ctx context.Context, p *planner, h *Header) error { return d.storePlan(ctx, p, h, s.Expansions) }
+	}
+	p, err := d.newPlanner(ctx, &h, purpose{expansion: true}, func() error {
+		if news, err := d.changed(ctx, Expanding); err != nil || news {
+			return cmp.Or[error](err, errChanged)
+		}
+		return context.Cause(ctx)
+	})
+	if err == nil {
+		defer p.close()
+		h.TableFile = h.InputFile
+		err = write(ctx, p, &h)
+	}
+	if errors.Is(err, errChanged) {
+		return Fact{}, nil
+	}
+	if err != nil {
+		return Fact{}, err
+	}
+	h.TableNotes = p.notes()
+	return Fact{Event: Expanded, Header: &h}, nil
 }
 
-func (x *expander) row(row tablefile.Row, questions []string) error {
-	x.rows++
-	x.wide = x.wide || slices.ContainsFunc(row.Cells, columns.Wide)
-	for i, q := range questions {
-		if q == "" {
-			x.cells.none()
-			continue
+// putInner stores what write writes as a file, and returns its id.
+func (d *worker) putInner(ctx context.Context, key string, write func(io.Writer) error) (string, error) {
+	r, w := io.Pipe()
+	written := make(chan error, 1)
+	go func() {
+		out := bufio.NewWriterSize(w, 64<<10)
+		err := write(out)
+		if err == nil {
+			err = out.Flush()
 		}
-		spec := x.q.Spec(i, q)
-		if err := x.q.Validate(spec); err != nil { // one cell that is too long must not stop the others
-			x.refused++
-			x.cells.refused()
-			continue
-		}
-		body, err := json.Marshal(spec)
-		if err != nil {
-			return err
-		}
-		sum := sha256.Sum256(body)
-		line, known, err := x.seen.number([16]byte(sum[:16]), x.lines)
-		if err != nil {
-			return err
-		}
-		x.cells.line(0, line)
-		if known {
-			continue
-		}
-		x.lines++
-		id, err := json.Marshal(fmt.Sprintf("%d:%s", x.rows, x.q.Asks[i].Columns[0].Name))
-		if err != nil {
-			return err
-		}
-		if _, err := fmt.Fprintf(x.out, `{"custom_id":%s,"method":"POST","url":%q,"body":%s}`+"\n", textio.Escape(id), EndpointTasks, textio.Escape(body)); err != nil {
-			return err
-		}
+		w.CloseWithError(err)
+		written <- err
+	}()
+	info, err := d.Files.PutInner(ctx, key, r)
+	_ = r.CloseWithError(errStored) // ends a write that goes on
+	if cause := <-written; cause != nil && !errors.Is(cause, errStored) {
+		return "", cause
 	}
-	return x.cells.err
+	return info.ID, err
+}
+
+// storeLines runs the planner, and makes its lines the input of the batch.
+func (d *worker) storeLines(ctx context.Context, p *planner, h *Header, key string) (err error) {
+	h.InputFile, err = d.putInner(ctx, key, func(w io.Writer) error {
+		p.line = func(_ int, _ string, line []byte) error {
+			_, err := w.Write(line)
+			return err
+		}
+		return p.run(ctx, h.Table.Rows)
+	})
+	if err != nil {
+		return err
+	}
+	p.wide = p.wide || slices.ContainsFunc(p.Columns(), columns.Wide)
+	return p.checkOutput()
+}
+
+// storePlan stores the files of a job.
+func (d *worker) storePlan(ctx context.Context, p *planner, h *Header, expansion int) (err error) {
+	linesKey, rowsKey, indexKey := planKeys(d.ID, expansion)
+	var rows *planWriter
+	h.Cells, err = d.putInner(ctx, rowsKey, func(w io.Writer) error {
+		rows = newPlanWriter(w)
+		p.row = rows.write
+		if err := d.storeLines(ctx, p, h, linesKey); err != nil {
+			return err
+		}
+		return rows.out.Flush()
+	})
+	if err != nil {
+		return err
+	}
+	plan, job := &Plan{PlanCounts: p.counts, Dependent: p.graph.AnyDependent()}, *h.Job
+	for _, a := range p.q.Asks {
+		plan.Examples = append(plan.Examples, a.Examples)
+	}
+	job.Plan, h.Job = plan, &job
+	rows.head.Columns, rows.head.Wide, rows.head.Rules, rows.head.Inputs = p.Columns(), p.wide, currentRules, p.graph.Inputs
+	plan.Index, err = d.putInner(ctx, indexKey, func(w io.Writer) error { return json.NewEncoder(w).Encode(rows.head) })
+	return err
+}
+
+// storeCells stores the files of a table that is no job, in the form that earlier versions read.
+func (d *worker) storeCells(ctx context.Context, p *planner, h *Header) error {
+	if p.graph.AnyDependent() { // The rows that checkTable has read did not show it.
+		return fault.New(fault.Invalid, "bulk.expand", "table.reuse", "is missing, but a question needs the answer to another one").
+			WithRemedy("set reuse or fresh")
+	}
+	cells, err := newCellsWriter(d.Dir, 1)
+	if err != nil {
+		return err
+	}
+	defer cells.close()
+	p.row = func(r *plannedRow) error {
+		for _, c := range r.answers {
+			switch {
+			case c.line >= 0:
+				cells.line(0, uint64(c.line))
+			case c.known.Failure != "": // One cell that is too long must not stop the others.
+				cells.refused()
+			default:
+				cells.none()
+			}
+		}
+		return cells.err
+	}
+	if err := d.storeLines(ctx, p, h, linesKey(d.ID)); err != nil {
+		return err
+	}
+	body, err := cells.reader(cellsHead{Columns: p.Columns(), Wide: p.wide, Refused: p.counts.Refused, Rows: p.counts.Rows,
+		Counted: true, Rules: currentRules, guarded: p.DiffersFromEarlier})
+	if err != nil {
+		return err
+	}
+	stored, err := d.Files.PutInner(ctx, cellsKey(d.ID), body)
+	h.Cells = stored.ID
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,10 +36,15 @@ type flow struct {
 	starved  bool // the feeder waits for reach
 	priority *task.Priority
 	room     chan struct{} // something of it has changed; holds one
+
+	ended *ranks // lines that have ended; nil unless lines wait for others
 }
 
 func newFlow(s *State) *flow {
 	f := &flow{line: s.Line, offset: s.Offset, next: s.Line, tried: s.Reach, room: make(chan struct{}, 1)}
+	if p := s.Header.plan(); p != nil && p.Dependent {
+		f.ended = newRanks(s.Total)
+	}
 	f.update(s)
 	return f
 }
@@ -48,6 +54,10 @@ func (f *flow) update(s *State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reach, f.paused, f.priority = s.Reach, s.Paused, s.Priority
+	f.signal()
+}
+
+func (f *flow) signal() {
 	select {
 	case f.room <- struct{}{}:
 	default: // one is waiting already
@@ -64,15 +74,7 @@ func (f *flow) at() (line uint64, offset int64, tried uint64, starved bool) {
 // wait returns how many lines may be created now, at least one, and with which priority.
 func (f *flow) wait(ctx context.Context) (n int, priority *task.Priority, err error) {
 	for {
-		f.mu.Lock()
-		n, priority = 0, f.priority
-		if f.reach > f.next && !f.paused {
-			n = int(min(f.reach-f.next, chunkLines))
-			f.tried = max(f.tried, f.next+uint64(n))
-		}
-		f.starved = n == 0 && !f.paused
-		f.mu.Unlock()
-		if n > 0 {
+		if n, priority, _ = f.take(); n > 0 {
 			return n, priority, ctx.Err()
 		}
 		select {
@@ -81,6 +83,46 @@ func (f *flow) wait(ctx context.Context) (n int, priority *task.Priority, err er
 			return 0, nil, context.Cause(ctx)
 		}
 	}
+}
+
+// take is wait without waiting: n may be 0.
+func (f *flow) take() (n int, priority *task.Priority, paused bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.reach > f.next && !f.paused {
+		n = int(min(f.reach-f.next, chunkLines))
+		f.tried = max(f.tried, f.next+uint64(n))
+	}
+	f.starved = n == 0 && !f.paused
+	return n, f.priority, f.paused
+}
+
+// markEnded tells the feeder of lines that others may wait for. addEnded takes a bit for each line.
+func (f *flow) markEnded(lines []uint64) {
+	if f.ended == nil || len(lines) == 0 {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, n := range lines {
+		f.ended.add(n)
+	}
+	f.signal()
+}
+
+func (f *flow) addEnded(bits []uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, word := range bits {
+		f.ended.words[i] |= word
+	}
+}
+
+// haveEnded reports whether all these lines are known to have ended.
+func (f *flow) haveEnded(lines []uint64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !slices.ContainsFunc(lines, func(n uint64) bool { return !f.ended.has(n) })
 }
 
 // sent says that so many lines are being created, and landed that they are.
@@ -115,6 +157,9 @@ func (d *worker) feed(ctx context.Context, s *State, f *flow, end uint64) error 
 		return err
 	}
 	defer r.Close()
+	if f.ended != nil {
+		return d.feedDependent(ctx, s, f, newLines(r, offset, line, LineMax), end)
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
@@ -165,11 +210,8 @@ func (d *worker) send(ctx context.Context, s *State, f *flow, in *lines, end uin
 func (d *worker) read(in *lines, s *State, n int, priority *task.Priority) (chunk []*task.Submit, err error) {
 	for size := 0; len(chunk) < n && size < chunkBytes; {
 		number := in.number
-		b, err := in.next()
+		b, err := d.nextLine(in, s)
 		if err != nil {
-			if errors.Is(err, io.EOF) || errors.Is(err, textio.ErrLong) {
-				err = fault.New(fault.Corrupt, "bulk.feed", s.Header.InputFile, "line %d is not what it was: %w", number+1, err)
-			}
 			return nil, err
 		}
 		size += len(b)
@@ -180,6 +222,16 @@ func (d *worker) read(in *lines, s *State, n int, priority *task.Priority) (chun
 		chunk = append(chunk, m)
 	}
 	return chunk, nil
+}
+
+// nextLine reads a line that the input had when it was validated.
+func (d *worker) nextLine(in *lines, s *State) ([]byte, error) {
+	number := in.number
+	b, err := in.next()
+	if errors.Is(err, io.EOF) || errors.Is(err, textio.ErrLong) {
+		err = fault.New(fault.Corrupt, "bulk.feed", s.Header.InputFile, "line %d is not what it was: %w", number+1, err)
+	}
+	return b, err
 }
 
 // submit makes a line the message that creates its task. It is pure: the same line is the same task.

@@ -86,7 +86,7 @@ func (b *Batches) Forget(ctx context.Context, id string, before time.Time) error
 		}
 	}
 	if s.Header.Table != nil {
-		if err := b.o.dropTable(ctx, id); err != nil {
+		if err := b.o.dropTable(ctx, id, s.Expansions); err != nil {
 			return err
 		}
 	}

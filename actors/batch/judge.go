@@ -176,7 +176,7 @@ func (d *worker) judged(ctx context.Context, s State, look func(context.Context,
 		f.URLs = d.urls(s)
 	}
 	if _, err = d.report(ctx, f, nil); err == nil && f.Event == Rejected && s.Header.Table != nil {
-		err = d.dropTable(ctx, d.ID)
+		err = d.dropTable(ctx, d.ID, s.Expansions)
 	}
 	return err
 }
@@ -194,6 +194,9 @@ func (d *worker) changed(ctx context.Context, from Phase) (bool, error) {
 
 // verdict reads the whole input. It is nothing when the batch has changed meanwhile.
 func (d *worker) verdict(ctx context.Context, s State) (Fact, error) {
+	if p := s.Header.plan(); p != nil { // The planner has validated each line.
+		return Fact{Event: Accepted, Total: p.New, Model: s.Header.Table.model()}, nil
+	}
 	r, _, err := d.Files.Open(ctx, s.Header.InputFile, 0)
 	if err != nil {
 		return Fact{}, err

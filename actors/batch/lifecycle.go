@@ -44,17 +44,19 @@ const (
 	HookGaveUp        // its tries are used up
 	Tabled            // a client asked for one whose input is a table
 	Expanded          // the lines of the table are stored
+	Planning          // Another expansion of a job begins.
 	numEvents
 )
 
 var phaseNames = [numPhases]string{"none", "expanding", "validating", "in_progress", "expiring", "cancelling", "finalizing", "completed", "failed", "expired", "cancelled"}
 var eventNames = [numEvents]string{"", "created", "accepted", "rejected", "progressed", "paused", "resumed", "prioritized", "cancel_asked", "timed_out",
-	"drained", "finished", "hook_sent", "hook_lost", "hook_gave_up", "tabled", "expanded"}
+	"drained", "finished", "hook_sent", "hook_lost", "hook_gave_up", "tabled", "expanded", "planning"}
 
 // lifecycle is the whole life of a batch; doc.go draws it and a test compares them.
 var lifecycle = [numPhases][numEvents]Phase{
-	None:       {Created: Validating, Tabled: Expanding},
-	Expanding:  {Expanded: Validating, Rejected: Failed, Paused: Expanding, Resumed: Expanding, Prioritized: Expanding, CancelAsked: Cancelling, TimedOut: Expiring},
+	None: {Created: Validating, Tabled: Expanding},
+	Expanding: {Planning: Expanding, Expanded: Validating, Rejected: Failed,
+		Paused: Expanding, Resumed: Expanding, Prioritized: Expanding, CancelAsked: Cancelling, TimedOut: Expiring},
 	Validating: {Accepted: InProgress, Rejected: Failed, Paused: Validating, Resumed: Validating, Prioritized: Validating, CancelAsked: Cancelling, TimedOut: Expiring},
 	InProgress: {Progressed: InProgress, Paused: InProgress, Resumed: InProgress, Prioritized: InProgress, CancelAsked: Cancelling, TimedOut: Expiring, Drained: Finalizing},
 	Expiring:   {Progressed: Expiring, Finished: Expired},

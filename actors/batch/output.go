@@ -5,11 +5,11 @@ import (
 	"errors"
 	"io"
 	"strconv"
-	"sync"
 
 	"github.com/open-autoglm/autoglm/actors/format/textio"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -191,7 +191,7 @@ func (o *output) render(rows []lineRow) error {
 	for i, r := range rows {
 		ids[i] = LineID(o.id, r.number)
 	}
-	recs, err := o.b.records(o.ctx, ids)
+	recs, err := o.b.o.records(o.ctx, ids)
 	if err != nil {
 		return err
 	}
@@ -206,40 +206,25 @@ func (o *output) render(rows []lineRow) error {
 }
 
 // records reads tasks, those of each shard together. One that is not there has no state.
-func (b *Batches) records(ctx context.Context, ids []string) ([]task.Record, error) {
-	byShard := map[int][]int{}
+func (o *Options) records(ctx context.Context, ids []string) ([]task.Record, error) {
+	keys := make([]persistence.Key, len(ids))
 	for i, id := range ids {
-		shard := b.o.Router.ShardOf(taskactor.Key(id))
-		byShard[shard] = append(byShard[shard], i)
+		keys[i] = taskactor.Key(id)
 	}
 	recs := make([]task.Record, len(ids))
-	errs := make([]error, b.o.Router.Shards())
-	var wg sync.WaitGroup
-	for shard, at := range byShard {
-		wg.Go(func() { errs[shard] = b.load(ctx, shard, at, ids, recs) })
-	}
-	wg.Wait()
-	return recs, errors.Join(errs...)
+	return recs, cluster.ReadEach(ctx, o.Router, keys, func(i int, log persistence.Log) (err error) {
+		recs[i], _, err = o.Tasks.Fold(ids[i], log)
+		return err
+	})
 }
 
-func (b *Batches) load(ctx context.Context, shard int, at []int, ids []string, recs []task.Record) error {
-	for len(at) > 0 {
-		keys := make([]persistence.Key, len(at))
-		for i, x := range at {
-			keys[i] = taskactor.Key(ids[x])
-		}
-		logs, err := b.o.Router.ReadAll(ctx, shard, keys)
-		if err != nil {
-			return err
-		}
-		for i, l := range logs {
-			if recs[at[i]], _, err = b.o.Tasks.Fold(keys[i].ID, l); err != nil {
-				return err
-			}
-		}
-		at = at[len(logs):]
+// lineRecords reads the tasks of some lines of a batch.
+func (o *Options) lineRecords(ctx context.Context, batch string, numbers []uint64) ([]task.Record, error) {
+	ids := make([]string, len(numbers))
+	for i, n := range numbers {
+		ids[i] = LineID(batch, n)
 	}
-	return nil
+	return o.records(ctx, ids)
 }
 
 // restLines renders the lines that were never created, from the input.

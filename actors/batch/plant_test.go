@@ -43,6 +43,8 @@ type plant struct {
 	now     func() time.Time
 	appends atomic.Int64  // so far, of all shards
 	gate    chan struct{} // the engine answers while it is closed; see hold
+	echo    *held
+	swapped atomic.Bool // The engine seems to have another model.
 
 	mu    sync.Mutex
 	posts []callback.Delivery
@@ -58,12 +60,23 @@ const (
 type held struct {
 	*engine.Echo
 	gate chan struct{}
+
+	mu    sync.Mutex
+	asked []string // the last message of each request
+	last  *engine.Request
 }
 
 func (h *held) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
 	select {
 	case <-h.gate:
-		return h.Echo.Do(ctx, r)
+		h.mu.Lock()
+		h.asked, h.last = append(h.asked, r.Messages[len(r.Messages)-1].Content), r
+		h.mu.Unlock()
+		answer, err := h.Echo.Do(ctx, r)
+		if err == nil && r.MaxTokens == 1 {
+			answer.FinishReason = "length"
+		}
+		return answer, err
 	case <-ctx.Done():
 		return nil, fault.New(fault.Timeout, "test", "", "%w", ctx.Err())
 	}
@@ -78,10 +91,11 @@ func newPlant(t *testing.T, window int) *plant {
 	policy := taskactor.DefaultPolicy(rand.Float64)
 	policy.BackoffMin, policy.BackoffMax, policy.Attempts = 5*time.Millisecond, 20*time.Millisecond, 2
 	janitor := file.NewJanitor(0, log)
-	echo := &held{engine.NewEcho(engine.EchoOptions{Directives: true}), p.gate}
+	p.echo = &held{Echo: engine.NewEcho(engine.EchoOptions{Directives: true}), gate: p.gate}
 	var err error
 	p.sys, err = actors.New(actors.Options{
-		Node: "n1", Store: p.store, Engines: []actors.Engine{{Engine: echo, Concurrency: 64, Prefetch: 64}}, Policy: policy,
+		Node: "n1", Store: p.store, Engines: []actors.Engine{{Engine: p.echo, Identity: "echo", Concurrency: 64, Prefetch: 64}},
+		Policy:    policy,
 		Window:    dispatch.DefaultWindow(),
 		Reconcile: 250 * time.Millisecond, Runner: &engine.Runner{Meter: m, Now: p.now}, Meter: m, Now: p.now, Log: log, Kinds: janitor.Kinds(),
 	})
@@ -97,6 +111,13 @@ func newPlant(t *testing.T, window int) *plant {
 				}
 				return nil
 			}
+		},
+		Engines: func(context.Context) batch.Engines {
+			e := batch.Engine{Identity: "echo", Takes: func(string) bool { return true }, Slots: 4, Price: engine.Price{Input: 1e6}}
+			if p.swapped.Load() {
+				e.Identity = "other"
+			}
+			return batch.Engines{All: []batch.Engine{e}}
 		},
 		Hooks: []string{"http://hook/"}, Post: p.post,
 		Next: func(try int, _ error) (time.Duration, bool) { return time.Second, try >= 3 },

@@ -33,6 +33,7 @@ type Tally struct {
 	Failed       uint64 `json:"failed,omitempty"`
 	Incomplete   uint64 `json:"incomplete,omitempty"`   // of Completed
 	Warned       uint64 `json:"warned,omitempty"`       // of Completed, and not Incomplete
+	Supplied     uint64 `json:"supplied,omitempty"`     // of Completed, without an engine
 	OutputBytes  int64  `json:"output_bytes,omitempty"` // rendered
 	ErrorBytes   int64  `json:"error_bytes,omitempty"`
 	PromptTokens int64  `json:"prompt_tokens,omitempty"`

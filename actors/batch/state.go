@@ -30,6 +30,8 @@ type Header struct {
 
 	TableNotes []string `json:"table_notes,omitempty"` // tablefile.Source.Notes, once the table is read
 
+	Job *Job `json:"job,omitempty"` // With it, Cells is the file with the planned rows.
+
 	Trace      string `json:"trace,omitempty"`       // W3C traceparent of the request that created it, which its lines go on with
 	TraceState string `json:"trace_state,omitempty"` // W3C tracestate beside it
 	Baggage    string `json:"baggage,omitempty"`     // W3C baggage of that request
@@ -79,6 +81,10 @@ type State struct {
 	// the one that is at work have crashed.
 	Expanders []string `json:"expanders,omitempty"`
 
+	Expansions  int    `json:"expansions,omitempty"`   // of a job, that have begun
+	PauseReason string `json:"pause_reason,omitempty"` // if the batch has paused itself
+	Probed      bool   `json:"probed,omitempty"`       // It has done so, and does not do it again.
+
 	Progress
 	Rest  Rest   `json:"rest,omitzero"`
 	Hooks []Hook `json:"hooks,omitempty"`
@@ -108,6 +114,7 @@ type Fact struct {
 	Until    time.Time      `json:"until,omitzero"`     // HookLost: next try
 
 	Failure *task.Failure `json:"failure,omitempty"` // HookLost, HookGaveUp
+	Reason  string        `json:"reason,omitempty"`  // Paused, by the batch itself
 
 	// Expander comes with a Prioritized that changes no priority. Earlier versions would refuse a
 	// journal with a new event, but they ignore a new field.
@@ -143,7 +150,9 @@ func (s State) Apply(f Fact) (State, error) {
 		}
 		s.Progress = *f.Progress
 	case Paused, Resumed:
-		s.Paused = f.Event == Paused
+		s.Paused, s.PauseReason, s.Probed = f.Event == Paused, f.Reason, s.Probed || f.Reason != ""
+	case Planning:
+		s.Expansions++
 	case Prioritized:
 		s.Priority, s.Expanders = f.Priority, f.Expander.apply(s.Expanders)
 	case CancelAsked:
@@ -168,7 +177,7 @@ func (s State) Apply(f Fact) (State, error) {
 		s.StoppedAt = f.At
 	}
 	if next.Final() && !s.Phase.Final() {
-		s.EndedAt, s.Paused = f.At, false
+		s.EndedAt, s.Paused, s.PauseReason = f.At, false, ""
 		for _, u := range f.URLs {
 			s.Hooks = append(s.Hooks, Hook{URL: u, Next: f.At})
 		}

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -25,20 +28,33 @@ type Table struct {
 	HeaderRow int        `json:"header_row,omitempty" required:"false" minimum:"0" doc:"Row with the column names, from 1. Default: a guess."`
 	NoHeader  bool       `json:"no_header,omitempty" required:"false" doc:"The first row is data. The columns are column_1, column_2 and so on."`
 	columns.Parameters
+
+	Reuse  bool   `json:"reuse,omitempty" required:"false" doc:"Use the answer cache: a question that was answered before is not asked."`
+	Fresh  bool   `json:"fresh,omitempty" required:"false" doc:"Ask every question again, and replace its answer in the cache."`
+	Cache  string `json:"cache,omitempty" required:"false" maxLength:"255" doc:"Name of a separate part of the tenant's cache."`
+	Sample int    `json:"sample,omitempty" required:"false" minimum:"0" maximum:"10000" doc:"Ask only about so many rows from all over the table, with different questions."`
 }
 
 // Question is asked about each row. Its answer fills one column, or those of Columns or Schema.
 type Question struct {
-	Question string          `json:"question" doc:"{Name} stands for the cell in that column; {{ and }} are braces."`
+	Question string          `json:"question" doc:"{Name} stands for the cell in that column, which another question may fill; {{ and }} are braces."`
 	Column   string          `json:"column,omitempty" required:"false" doc:"Column that gets the answer."`
 	Columns  string          `json:"columns,omitempty" required:"false" doc:"Columns that one answer fills, like 'topic: billing|other; urgency: 1-5', instead of column."`
 	Schema   json.RawMessage `json:"schema,omitempty" required:"false" doc:"JSON schema of an object, whose properties are columns, instead of column."`
+
+	When   string     `json:"when,omitempty" required:"false" doc:"Ask only where this is true, like '{topic} = billing|refund and {amount} > 100'."`
+	Model  string     `json:"model,omitempty" required:"false" doc:"Instead of that of the table."`
+	System string     `json:"system,omitempty" required:"false" doc:"Instead of that of the table."`
+	Steps  task.Steps `json:"steps,omitempty" required:"false" doc:"Steps after the question, as in a task. The last answer fills the columns."`
+	columns.Parameters
 }
 
 // Limits of a Table.
 const (
 	questionsMax  = 100
 	columnNameMax = 255 // bytes of a new column's name
+	sampleMax     = 10_000
+	cacheNameMax  = 255
 )
 
 // text is the same for equal tables.
@@ -47,9 +63,28 @@ func (t *Table) text() string {
 	return string(b)
 }
 
+// needsJob reports whether the table has a field that only jobs know.
+func (t *Table) needsJob() bool {
+	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || slices.ContainsFunc(t.Questions, func(q Question) bool {
+		return q.When != "" || q.Model != "" || q.System != "" || len(q.Steps) > 0 || !q.Empty()
+	})
+}
+
+// model returns the model of all questions, or "" if they differ.
+func (t *Table) model() string {
+	model := cmp.Or(t.Questions[0].Model, t.Model)
+	if slices.ContainsFunc(t.Questions, func(q Question) bool { return cmp.Or(q.Model, t.Model) != model }) {
+		return ""
+	}
+	return model
+}
+
 // options returns how the file is read.
-func (t *Table) options(q *columns.Questions) tablefile.Options {
-	wanted, _ := q.Names() // Table.questions has reported the error.
+func (h *Header) options(q *columns.Questions) tablefile.Options {
+	t, wanted := h.Table, q.Wanted()
+	if h.Job == nil {
+		wanted, _ = q.Names() // Table.questions has reported the error.
+	}
 	return tablefile.Options{Sheet: t.Sheet, Encoding: t.Encoding, HeaderRow: t.HeaderRow, NoHeader: t.NoHeader, Wanted: wanted}
 }
 
@@ -65,12 +100,18 @@ func (t *Table) questions() (*columns.Questions, error) {
 		return nil, bad("table.questions", "has %d questions; the limit is %d", len(t.Questions), questionsMax)
 	case t.Rows < 0:
 		return nil, bad("table.rows", "is %d: use 0 for all rows, or a positive number", t.Rows)
+	case t.Sample < 0 || t.Sample > sampleMax:
+		return nil, bad("table.sample", "is %d: use 0 for all rows, or up to %d", t.Sample, sampleMax)
+	case t.Sample > 0 && t.Rows > 0:
+		return nil, bad("table.sample", "is set together with rows").WithRemedy("use one of them")
+	case len(t.Cache) > cacheNameMax:
+		return nil, bad("table.cache", "has %d bytes; the limit is %d", len(t.Cache), cacheNameMax)
 	}
 	at := func(ask int, field string) string { return fmt.Sprintf("table.questions[%d].%s", ask, field) }
 	q := &columns.Questions{Model: t.Model, System: t.System, Parameters: t.Parameters, Key: at}
 	names := map[string]bool{}
 	for i, x := range t.Questions {
-		a := columns.Ask{Question: x.Question}
+		a := columns.Ask{Question: x.Question, When: x.When, Model: x.Model, System: x.System, Steps: x.Steps, Parameters: x.Parameters}
 		ways := 0
 		for _, given := range []bool{x.Column != "", x.Columns != "", len(x.Schema) > 0} {
 			if given {
@@ -108,47 +149,87 @@ func (t *Table) questions() (*columns.Questions, error) {
 			return nil, err
 		}
 	}
-	_, err := q.Names()
-	return q, err
+	return q, q.Parse()
 }
 
 // The start of a table is checked before its batch is created, up to the first of these limits.
 const (
 	checkRows  = 1000
-	checkBytes = 4 << 20 // of cells and questions
+	checkBytes = 4 << 20 // of cells
 )
 
-var errChecked = errors.New("the start of the table is checked")
+// admitTable refuses a table while a node would not know one of its features.
+func (o *Options) admitTable(h *Header) error {
+	if o.Tables == nil {
+		return nil
+	}
+	return o.Tables(h.Table, h.Job != nil)
+}
+
+// checkQuestions refuses questions that could only fail, whatever the table is.
+func (o *Options) checkQuestions(ctx context.Context, h *Header) error {
+	q, err := h.Table.questions()
+	if err == nil {
+		err = cmp.Or(q.CheckNames(), o.admitTable(h))
+	}
+	if err != nil || h.Job == nil { // Other batches check each line.
+		return err
+	}
+	rules := o.Rules(ctx)
+	for ask := 0; ask < len(q.Asks) && err == nil; ask++ {
+		err = rules(q.Spec(ask, "x"))
+	}
+	return err
+}
 
 // checkTable refuses a table whose first rows cannot be read, and questions about columns that it
 // does not have. The expansion finds what only later rows show, also before any question is asked.
-func (b *Batches) checkTable(ctx context.Context, h *Header) error {
+// It sets h.Job if the table needs to be one.
+func (b *Batches) checkTable(ctx context.Context, id string, h *Header) error {
 	q, err := h.Table.questions()
 	if err != nil {
 		return err
 	}
-	read := h.Table.options(q)
-	read.DetectMax = previewDetect
-	t, _, err := b.o.openTable(ctx, h.InputFile, read, purpose{})
+	job := cmp.Or(h.Job, &Job{ID: tenant.Bare(id), Run: 1})
+	if h.Table.needsJob() {
+		h.Job = job
+	}
+	if err := b.o.checkQuestions(ctx, h); err != nil {
+		return err
+	}
+	read := h.options(q)
+	read.DetectMax, read.Wanted = previewDetect, q.Wanted()
+	t, err := b.o.bind(ctx, h.InputFile, read, q, purpose{}, checkRows)
+	if errors.Is(err, errUndecided) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	defer t.Close()
-	rows, size := 0, 0
-	err = q.Walk(t.Source, h.Table.Rows, func(row tablefile.Row, questions []string) error {
-		for _, text := range slices.Concat(row.Cells, questions) {
-			size += 1 + len(text)
+	if h.Job == nil && t.graph.AnyDependent() {
+		h.Job = job
+		if err := b.o.checkQuestions(ctx, h); err != nil {
+			return err
 		}
-		if rows++; rows >= checkRows || size >= checkBytes {
-			return errChecked
-		}
-		return context.Cause(ctx)
-	})
-	if err != nil && !errors.Is(err, errChecked) {
-		return t.cause(err)
 	}
-	// The format is chosen with each download. What CSV cannot hold fits into no format.
-	return q.CheckOutput(t.Source, tablefile.Output{Format: tablefile.CSV, Columns: t.Columns()}, columns.Notes{})
+	for rows, size := 0, 0; rows < min(checkRows, cmp.Or(h.Table.Rows, checkRows)) && size < checkBytes; rows++ {
+		row, err := t.next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+		size += cellBytes(row.Cells)
+	}
+	return t.checkOutput()
+}
+
+// checkOutput refuses what CSV cannot hold, because that fits into no format. The format is chosen
+// with each download.
+func (t *boundTable) checkOutput() error {
+	return t.q.CheckOutput(t.Source, tablefile.Output{Format: tablefile.CSV, Columns: t.Columns()}, columns.Notes{})
 }
 
 // Preview is the start of a table.

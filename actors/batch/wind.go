@@ -19,6 +19,9 @@ const (
 // windDown ends a batch that nobody wants, or whose time is over: which lines are tasks is made sure, those end, and the rest is
 // never created.
 func (d *worker) windDown(ctx context.Context, s State) (err error) {
+	if err := d.beginHarvest(ctx, &s, nil); err != nil {
+		return err
+	}
 	if s.Line < s.Reach {
 		if s, err = d.decide(ctx, s); err != nil {
 			return err
@@ -126,15 +129,25 @@ func (d *worker) cancelOpen(ctx context.Context, s State) error {
 // ended returns a bit for each line that has ended: 125 KB for a million.
 func (d *worker) ended(ctx context.Context, lines uint64) ([]uint64, error) {
 	bits := make([]uint64, (lines+63)/64)
-	for shard := range d.Router.Shards() {
-		for from, more := taskactor.LinePrefix(d.ID), true; more; {
-			page, err := d.Router.Scan(ctx, shard, taskactor.IndexLine, from, beyond(d.ID), countPage)
+	return bits, d.eachEnded(ctx, d.ID, func(n uint64, _ taskactor.LineRow) {
+		if n < lines {
+			bits[n/64] |= 1 << (n % 64)
+		}
+	})
+}
+
+// eachEnded calls f for each line of a batch that has ended, in no order.
+func (o *Options) eachEnded(ctx context.Context, batch string, f func(number uint64, r taskactor.LineRow)) error {
+	for shard := range o.Router.Shards() {
+		for from, more := taskactor.LinePrefix(batch), true; more; {
+			page, err := o.Router.Scan(ctx, shard, taskactor.IndexLine, from, beyond(batch), countPage)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			for _, row := range page.Rows {
-				if _, n, ok := taskactor.ParseLineKey(row.Key); ok && n < lines {
-					bits[n/64] |= 1 << (n % 64)
+				if _, n, ok := taskactor.ParseLineKey(row.Key); ok {
+					r, _ := taskactor.ParseLineRow(row.Value) // count reports a damaged row.
+					f(n, r)
 				}
 			}
 			if more = !page.Ended && len(page.Rows) > 0; more {
@@ -142,7 +155,7 @@ func (d *worker) ended(ctx context.Context, lines uint64) ([]uint64, error) {
 			}
 		}
 	}
-	return bits, nil
+	return nil
 }
 
 // finish registers the batch's files as they are for ever, and makes it final.

@@ -17,6 +17,9 @@ const (
 // work feeds the batch's lines and counts their ends until all have, its time is over, or somebody wants something else.
 func (d *worker) work(ctx context.Context, s State) error {
 	f := newFlow(&s)
+	if err := d.beginHarvest(ctx, &s, f); err != nil {
+		return err
+	}
 	feeding, stop := context.WithCancel(ctx)
 	fed := make(chan error, 1)
 	go func() { fed <- d.feed(feeding, &s, f, s.Total) }() // s.Header, s.Total and s.ExpiresAt do not change
@@ -68,14 +71,15 @@ func (d *worker) work(ctx context.Context, s State) error {
 		}
 		line, offset, tried, starved := f.at()
 		next.Line, next.Offset = line, offset
+		window, pause := probe(&now, next.Tally, d.tuned.Load().window)
 		if ending || now.Paused && !starved {
 			next.Reach = max(tried, line)
-		} else {
-			next.Reach = max(now.Reach, reach(line, next.Ended(), now.Total, d.tuned.Load().window))
+		} else if !pause {
+			next.Reach = max(now.Reach, reach(line, next.Ended(), now.Total, window))
 		}
 		done := next.Ended() == now.Total
 		news := !next.same(&now.Progress)
-		urgent := ending || done || starved && next.Reach > now.Reach
+		urgent := ending || done || pause || starved && next.Reach > now.Reach
 		if news && (urgent || d.Now().Sub(committed) >= commitEvery) {
 			if now, err = d.progress(ctx, now, next); err != nil {
 				return err
@@ -83,6 +87,12 @@ func (d *worker) work(ctx context.Context, s State) error {
 			f.update(&now)
 			committed = d.Now()
 			d.Succeeded()
+		}
+		if pause && !ending {
+			if now, err = d.pauseFailing(ctx, now); err != nil {
+				return err
+			}
+			f.update(&now)
 		}
 		switch {
 		case now.Phase != InProgress || !now.busy():

@@ -298,6 +298,7 @@ type KeepConfig struct {
 	Batches time.Duration `koanf:"batches" doc:"Delete a batch with its lines, its output file and its error file this long after it ended, but not before its output_expires_after. 0: never."`
 	Files   time.Duration `koanf:"files" doc:"Delete an uploaded file this long after its upload. Its own expires_after can be earlier. Files that a batch is reading are kept. 0: never."`
 	Audit   time.Duration `koanf:"audit" doc:"Delete audit log entries of this age. 0: never."`
+	Answers time.Duration `koanf:"answers" doc:"Delete an answer from the answer cache of table jobs this long after it was given. Corrections are kept. 0: as retention.batches."`
 }
 
 // StoreConfig is for a node with an unusual load; see persistence.Options.

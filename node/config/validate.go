@@ -284,7 +284,8 @@ func (c *Config) checkFiles(w *wrong) {
 
 func (c *Config) checkRetention(w *wrong) {
 	r := c.Retention
-	for name, d := range map[string]time.Duration{"tasks": r.Tasks, "batches": r.Batches, "files": r.Files, "audit": r.Audit} {
+	ages := map[string]time.Duration{"tasks": r.Tasks, "batches": r.Batches, "files": r.Files, "audit": r.Audit, "answers": r.Answers}
+	for name, d := range ages {
 		w.when(d != 0 && d < keepMin, "retention."+name, d, "use at least %v, or 0 to disable deletion", keepMin)
 	}
 }

@@ -2,6 +2,7 @@ package retention
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/batch/answercache"
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/file"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
@@ -35,6 +37,7 @@ type Keep struct {
 	Batches time.Duration // after a batch ended: it, its lines, its output and error file
 	Files   time.Duration // after a file was uploaded
 	Audit   time.Duration // after an entry began
+	Answers time.Duration // after an answer entered the cache; 0: as Batches
 }
 
 // Router is what a Sweeper needs of the cluster; *cluster.Router is one.
@@ -144,7 +147,7 @@ func (s *Sweeper) Sweep(ctx context.Context) error {
 		}
 		for _, whose := range tenants {
 			p := place{o, whose}
-			errs = append(errs, s.tasks(ctx, p, marks, floors), s.batches(ctx, p, marks), s.files(ctx, p))
+			errs = append(errs, s.tasks(ctx, p, marks, floors), s.batches(ctx, p, marks), s.files(ctx, p), s.answers(ctx, p))
 		}
 		errs = append(errs, s.audit(ctx, o))
 	}
@@ -307,6 +310,19 @@ func (s *Sweeper) files(ctx context.Context, p place) error {
 		return err
 	}
 	_, err = s.ask(ctx, "file", ids, func(ctx context.Context, id []byte) error { return s.Delete(ctx, string(id)) })
+	return err
+}
+
+// answers deletes entries of the answer cache.
+func (s *Sweeper) answers(ctx context.Context, p place) error {
+	var before time.Time
+	if keep := s.keep.Load(); cmp.Or(keep.Answers, keep.Batches) > 0 {
+		before = p.owner.Wall().Add(-cmp.Or(keep.Answers, keep.Batches))
+	}
+	n, err := answercache.Expire(ctx, p.owner.Router(), p.whose, p.owner.Shard(), before)
+	if s.Deleted != nil && n > 0 {
+		s.Deleted("answer", n)
+	}
 	return err
 }
 

@@ -30,6 +30,19 @@ type Ask struct {
 	Question string            // {Name} stands for the cell in that column, {{ and }} for braces
 	Columns  []tablefile.Added // that the answer fills
 	Schema   json.RawMessage   // of an answer in JSON; nil: the answer is a text
+
+	When     string     // condition on the cells of the row; "": always
+	Model    string     // "": that of the Questions
+	System   string     // "": that of the Questions
+	Steps    task.Steps // follow the question; the last answer fills the columns
+	Examples []Example  // precede the question
+	Parameters
+}
+
+// Example is a question with the answer that a person wrote.
+type Example struct {
+	Question string `json:"question"`
+	Answer   string `json:"answer"`
 }
 
 var numberRange = regexp.MustCompile(`^(-?\d+)\s*-\s*(-?\d+)$`)

@@ -1,7 +1,9 @@
 package columns
 
 import (
+	"cmp"
 	"encoding/json"
+	"maps"
 
 	"github.com/open-autoglm/autoglm/actors/task"
 )
@@ -19,8 +21,18 @@ func (p *Parameters) Empty() bool {
 	return p.MaxTokens == 0 && p.Temperature == nil && p.ReasoningEffort == "" && len(p.Params) == 0
 }
 
-// Apply sets the parameters in a task, and returns the task.
+// Apply sets those parameters in a task that have a value, and returns the task.
 func (p *Parameters) Apply(s *task.Spec) *task.Spec {
-	s.MaxTokens, s.Temperature, s.ReasoningEffort, s.Params = p.MaxTokens, p.Temperature, p.ReasoningEffort, p.Params
+	s.MaxTokens, s.Temperature = cmp.Or(p.MaxTokens, s.MaxTokens), cmp.Or(p.Temperature, s.Temperature)
+	s.ReasoningEffort = cmp.Or(p.ReasoningEffort, s.ReasoningEffort)
+	if len(p.Params) > 0 {
+		merged := maps.Clone(p.Params)
+		for name, value := range s.Params {
+			if _, own := merged[name]; !own {
+				merged[name] = value
+			}
+		}
+		s.Params = merged
+	}
 	return s
 }

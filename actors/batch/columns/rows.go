@@ -25,11 +25,12 @@ type Questions struct {
 
 	places map[string]int // of the columns that Values has seen; all its calls are for one table
 	placed int            // number of these columns
+	parsed []parsedAsk    // see Parse
 }
 
 // Named gives the error of an Ask's field the name that a person knows the field by.
 func (q *Questions) Named(ask int, err error) error {
-	if e, ok := errors.AsType[*fault.Error](err); ok && q.Key != nil && (e.Key == fieldQuestion || e.Key == fieldColumns || e.Key == fieldSchema) {
+	if e, ok := errors.AsType[*fault.Error](err); ok && q.Key != nil && slices.Contains(askFields, e.Key) {
 		named := *e
 		named.Key = q.Key(ask, e.Key)
 		return &named
@@ -42,7 +43,10 @@ const (
 	fieldQuestion = "question"
 	fieldColumns  = "columns"
 	fieldSchema   = "schema"
+	fieldWhen     = "when"
 )
+
+var askFields = []string{fieldQuestion, fieldColumns, fieldSchema, fieldWhen}
 
 // Names returns the columns that the questions name, or why one cannot be read.
 func (q *Questions) Names() (names []string, err error) {
@@ -80,11 +84,44 @@ func (q *Questions) Added() (all []tablefile.Added) {
 
 // Spec is the task that asks a question.
 func (q *Questions) Spec(ask int, question string) *task.Spec {
-	s := q.Apply(&task.Spec{Prompt: question, System: q.System, Model: q.Model})
-	if schema := q.Asks[ask].Schema; schema != nil {
-		s.Format = json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(schema) + `}}`)
+	a := &q.Asks[ask]
+	s := &task.Spec{Prompt: question, System: cmp.Or(a.System, q.System), Model: cmp.Or(a.Model, q.Model), Steps: a.Steps}
+	a.Apply(q.Apply(s))
+	if a.Schema != nil {
+		format := json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(a.Schema) + `}}`)
+		setFormat(s, format)
 	}
+	if len(a.Examples) == 0 {
+		return s
+	}
+	if s.System != "" {
+		s.Messages = append(s.Messages, task.Message{Role: "system", Content: s.System})
+	}
+	for _, e := range a.Examples {
+		s.Messages = append(s.Messages, task.Message{Role: "user", Content: e.Question}, task.Message{Role: "assistant", Content: e.Answer})
+	}
+	s.Prompt, s.System, s.Messages = "", "", append(s.Messages, task.Message{Role: "user", Content: question})
 	return s
+}
+
+// setFormat demands a format of the answer that fills the columns, which is that of the last step.
+func setFormat(s *task.Spec, format json.RawMessage) {
+	last := len(s.Steps) - 1
+	switch {
+	case last < 0 || s.Steps[last].Text != "": // A plain step has no format of its own.
+		s.Format = format
+	case s.Steps[last].Prompt != "" || s.Steps[last].Map != nil: // A tool has none either.
+		s.Steps = slices.Clone(s.Steps)
+		s.Steps[last].Format = format
+	}
+}
+
+// PromptOf returns the question of a task that Spec has made.
+func PromptOf(s *task.Spec) string {
+	if n := len(s.Messages); n > 0 {
+		return s.Messages[n-1].Content
+	}
+	return s.Prompt
 }
 
 func (q *Questions) templates() (all []template, err error) {
@@ -99,7 +136,7 @@ func (q *Questions) templates() (all []template, err error) {
 
 // Validate checks the task of a question that Walk has passed.
 func (q *Questions) Validate(spec *task.Spec) error {
-	switch spec.Prompt {
+	switch PromptOf(spec) {
 	case questionTooLong:
 		return fault.New(fault.TooLarge, "table.ask", "", "the question is too long with the cells of this row; the limit is %d bytes",
 			task.PromptMax).WithRemedy("shorten the cells, or name fewer of them")
@@ -177,6 +214,9 @@ type Answer struct {
 	Warning  string // about Text
 
 	Incomplete bool // The Failure is an answer that was cut off or empty.
+	Skipped    bool // Nothing was asked, because the condition is false or the cells are empty.
+	Reused     bool // Text is from the cache, or from an equal question.
+	Corrected  bool // A person wrote Text.
 }
 
 // AnswerOf returns the Answer of a completed task. A text that is cut off or empty is a failure,

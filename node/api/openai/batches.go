@@ -24,11 +24,18 @@ type Batches interface {
 	Get(ctx context.Context, id string) (batch.State, error)
 	List(ctx context.Context, after string, limit int) (page []batch.Item, more bool, err error)
 	Say(ctx context.Context, id string, msg any) (batch.State, error)
-	Retry(ctx context.Context, id, of string, again batch.Again) (batch.State, error)
+	Retry(ctx context.Context, id, of string, again batch.Again) (batch.Item, error)
 	Used(ctx context.Context, file string) (batch string, err error) // by one that has not ended
 
 	Preview(ctx context.Context, file string, rows int, read tablefile.Options) (*batch.Preview, error)
 	Content(ctx context.Context, id, format string) (*batch.Content, error)
+
+	Rows(ctx context.Context, id string, query batch.RowQuery) (*batch.RowPage, error)
+	Correct(ctx context.Context, id string, cells []batch.Correction, start bool) (batch.Item, error)
+	Estimate(ctx context.Context, file string, t *batch.Table) (*batch.Estimate, error)
+	NewPrompts(ctx context.Context, file string, t *batch.Table, f func(batch.KnownAnswer) error) error
+	ImportAnswers(ctx context.Context, t *batch.Table, answers []batch.KnownAnswer) error
+	ClearAnswers(ctx context.Context, corrections bool) (deleted int, err error)
 }
 
 const (
@@ -47,6 +54,7 @@ func (s *server) batchRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /v1/batches/{id}/retry", s.retryBatch)
 	mux.HandleFunc("GET /v1/batches/{id}/content", s.batchContent)
 	mux.HandleFunc("GET /v1/files/{id}/table", s.previewTable)
+	s.jobRoutes(mux)
 }
 
 // batchRequest is what creates a batch. The fields after the first five are no part of OpenAI's API.
@@ -125,6 +133,9 @@ type batchObject struct {
 	Table       *batch.Table   `json:"table,omitempty"`
 	TableNotes  []string       `json:"table_notes,omitempty" doc:"What was guessed about the table, and how to override it."`
 	Warnings    uint64         `json:"warnings,omitempty" doc:"Number of completed lines whose answer has a warning, for example because it was cut off."`
+
+	Job         *jobObject `json:"job,omitempty" doc:"Of a table that uses the answer cache."`
+	PauseReason string     `json:"pause_reason,omitempty" doc:"Why the batch has paused itself. Resume it, or cancel it."`
 }
 
 type batchErrors struct {
@@ -163,7 +174,7 @@ func batchOf(id string, s batch.State) batchObject {
 	o := batchObject{ID: id, Object: "batch", Endpoint: h.Endpoint, Model: some(s.Model), InputFileID: tenant.Bare(h.Input()), Window: h.Window, Status: s.Phase.Status(),
 		CreatedAt: s.CreatedAt.Unix(), InProgressAt: unix(s.InProgressAt), ExpiresAt: unix(s.ExpiresAt), Metadata: h.Metadata,
 		CancellingAt: unix(s.CancelledAt), Paused: s.Paused, Priority: s.Priority, MixedModels: h.MixedModels, CallbackURL: h.CallbackURL, RetryOf: tenant.Bare(h.RetryOf), Table: h.Table}
-	o.TableNotes = h.TableNotes
+	o.TableNotes, o.Job, o.PauseReason = h.TableNotes, jobOf(&s), s.PauseReason
 	if s.CancelledAt.IsZero() {
 		o.FinalizingAt = unix(s.StoppedAt)
 	}
@@ -298,9 +309,11 @@ func (s *server) retryBatch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = s.batchMay(w, r, &q)
 	}
-	s.answerBatch(w, r, id, err, func() (batch.State, error) {
-		return s.Batches.Retry(r.Context(), id, r.PathValue("id"), batch.Again{Window: q.Window, Priority: q.Priority})
-	})
+	var next batch.Item
+	if err == nil {
+		next, err = s.Batches.Retry(r.Context(), id, r.PathValue("id"), batch.Again{Window: q.Window, Priority: q.Priority})
+	}
+	s.answerBatch(w, r, tenant.Bare(next.ID), err, func() (batch.State, error) { return next.State, nil })
 }
 
 func (s *server) listBatches(w http.ResponseWriter, r *http.Request) {

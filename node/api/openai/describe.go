@@ -116,4 +116,32 @@ func (s scribe) batches() {
 		query("header_row", "Row with the column names, from 1. Default: a guess.", &huma.Schema{Type: "integer", Minimum: &lowest}),
 		query("no_header", "The first row is data.", &huma.Schema{Type: "boolean"}))
 	s.add("retry-batch", "POST", "/v1/batches/{id}/retry", "Create a batch from the lines that did not complete", nil, one, named("batch"), key)
+	s.jobs()
+}
+
+func (s scribe) jobs() {
+	lowest, highest, flag := 0.0, float64(batch.RowsMax), &huma.Schema{Type: "boolean"}
+	states := &huma.Schema{Type: "string"}
+	for _, state := range batch.RowStates {
+		states.Enum = append(states.Enum, state)
+	}
+	s.add("batch-rows", "GET", "/v1/batches/{id}/rows", "Get rows of the table of a batch, with the state of each cell",
+		nil, s.of(batch.RowPage{}), named("batch"),
+		query("after", "Number of the row before the first one.", &huma.Schema{Type: "integer", Minimum: &lowest}),
+		query("limit", "Number of rows.", &huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batch.RowsDefault}),
+		query("state", "Only rows in this state.", states),
+		query("search", "Only rows with this text in a cell, in any letter case.", text),
+		query("column", "The column for search or value.", text),
+		query("value", "Only rows with exactly this text in the column.", text),
+		query("counts", "Count all rows by their state. This reads the whole table.", flag))
+	s.add("correct-cells", "POST", "/v1/batches/{id}/cells", "Set cells of a table job or ask for them again, and start another run",
+		s.of(correctRequest{}), s.of(batchObject{}), named("batch"))
+	s.add("estimate-table", "POST", "/v1/files/{id}/estimate", "Count the rows and new questions of a table, and estimate time and cost",
+		s.of(batch.Table{}), s.of(batch.Estimate{}), named("file"))
+	s.add("new-prompts", "POST", "/v1/files/{id}/prompts", "List the prompts of a table that the answer cache lacks, as JSON Lines",
+		s.of(batch.Table{}), map[string]*huma.MediaType{mediaOf[tablefile.JSONL]: s.of(batch.KnownAnswer{})["application/json"]},
+		named("file"))
+	s.add("import-answers", "POST", "/v1/answers", "Add answers to the answer cache", s.of(importRequest{}), s.of(importedObject{}))
+	s.add("clear-answers", "DELETE", "/v1/answers", "Empty the answer cache", nil, s.of(clearedObject{}),
+		query("corrections", "Delete corrections and examples too.", flag))
 }

@@ -62,29 +62,13 @@ func previewQuery(r *http.Request) (rows int, read tablefile.Options, err error)
 	if read.HeaderRow, err = strconv.Atoi(cmp.Or(query.Get("header_row"), "0")); err != nil {
 		return 0, read, Invalid("header_row", "", "'header_row' is %.40q: use the number of a row, from 1", query.Get("header_row"))
 	}
-	if read.NoHeader, err = strconv.ParseBool(cmp.Or(query.Get("no_header"), "false")); err != nil {
-		return 0, read, Invalid("no_header", "", "'no_header' is %.40q: use true or false", query.Get("no_header"))
-	}
-	return rows, read, nil
+	read.NoHeader, err = boolParameter(r, "no_header")
+	return rows, read, err
 }
 
 func (s *server) previewTable(w http.ResponseWriter, r *http.Request) {
 	rows, read, err := previewQuery(r)
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	leave, ok := s.costly(w, r)
-	if !ok {
-		return
-	}
-	defer leave()
-	p, err := s.Batches.Preview(r.Context(), r.PathValue("id"), rows, read)
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, p)
+	s.answerCostly(w, r, err, func() (any, error) { return s.Batches.Preview(r.Context(), r.PathValue("id"), rows, read) })
 }
 
 // batchContent sends what a batch gives. Trouble before the first byte is an error; trouble after it cuts the connection, so that no client takes a part for
@@ -119,17 +103,21 @@ func (s *server) batchContent(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out := &late{s: s, w: w, begin: begin}
-	err = c.WriteAll(out)
+	out.end(w, r, c.WriteAll(out))
+}
+
+// end ends the response after its writing has returned err.
+func (l *late) end(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case err == nil:
-		if !out.begun {
-			begin()
+		if !l.begun {
+			l.begin()
 		}
-	case out.gone: // the client
-	case !out.begun:
-		s.fail(w, r, err)
+	case l.gone: // the client
+	case !l.begun:
+		l.s.fail(w, r, err)
 	default:
-		s.Log.Warn("content of a batch could not be sent completely", "batch", r.PathValue("id"), "err", err)
+		l.s.Log.Warn("a table could not be sent completely", "path", r.URL.Path, "err", err)
 		panic(http.ErrAbortHandler)
 	}
 }

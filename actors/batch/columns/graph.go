@@ -1,0 +1,232 @@
+package columns
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Graph says where the values of each question come from.
+type Graph struct {
+	Order  []int     // of the questions: each comes after those whose answers it needs
+	Inputs [][]Input // of each question: for the names in its text, then for those in its condition
+}
+
+// Input is a cell of the table, or a column of the answer to another question.
+type Input struct {
+	Ask    int // -1: the table
+	Column int // position in the table, or in Ask.Columns
+}
+
+// Dependent reports whether a question needs the answer to another one.
+func (g *Graph) Dependent(ask int) bool {
+	return slices.ContainsFunc(g.Inputs[ask], func(in Input) bool { return in.Ask >= 0 })
+}
+
+// AnyDependent reports whether any question needs the answer to another one.
+func (g *Graph) AnyDependent() bool { return slices.ContainsFunc(g.Order, g.Dependent) }
+
+// parsedAsk is the text and the condition of an Ask.
+type parsedAsk struct {
+	template
+	condition condition
+}
+
+func (p *parsedAsk) inputs() []string { return slices.Concat(p.Names, p.condition.names) }
+
+// Parse reads the texts and conditions of the questions. The methods in this file need it.
+func (q *Questions) Parse() error {
+	templates, err := q.templates()
+	if err != nil {
+		return err
+	}
+	q.parsed = make([]parsedAsk, len(q.Asks))
+	for i, t := range templates {
+		for n := range t.places {
+			t.places[n] = n
+		}
+		q.parsed[i].template = t
+		if q.parsed[i].condition, err = parseCondition(q.Asks[i].When); err != nil {
+			return q.Named(i, err)
+		}
+	}
+	return nil
+}
+
+// wrongBraces finds a name in double or full-width braces.
+var wrongBraces = regexp.MustCompile(`\{\{\s*([^{}"':]+?)\s*\}\}|｛\s*([^｛｝]+?)\s*｝`)
+
+// CheckNames refuses a question that names no column, because all rows would get the same answer.
+func (q *Questions) CheckNames() error {
+	for i, a := range q.Asks {
+		if len(q.parsed[i].Names) > 0 {
+			continue
+		}
+		remedy := "write a column in single braces, like {Name}"
+		if m := wrongBraces.FindStringSubmatch(a.Question); m != nil {
+			remedy = fmt.Sprintf("write {%s} with single ASCII braces, instead of %s", shownName(m[1]+m[2]), shownName(m[0]))
+		}
+		return q.Named(i, fault.New(fault.Invalid, "table.ask", fieldQuestion,
+			"names no column, so all rows would get the same answer: %.100q", a.Question).WithRemedy("%s", remedy))
+	}
+	return nil
+}
+
+// added indexes the columns that the questions fill.
+func (q *Questions) added() (names []string, inputs []Input) {
+	for i, a := range q.Asks {
+		for n, c := range a.Columns {
+			names, inputs = append(names, c.Name), append(inputs, Input{i, n})
+		}
+	}
+	return names, inputs
+}
+
+// Wanted returns the names that only the table can have, because no other question fills them.
+func (q *Questions) Wanted() (wanted []string) {
+	names, inputs := q.added()
+	var added tablefile.Index
+	added.Extend(names)
+	seen := map[string]bool{}
+	for i := range q.parsed {
+		for _, name := range q.parsed[i].inputs() {
+			if at := added.Find(name); (at < 0 || inputs[at].Ask == i) && !seen[name] {
+				wanted, seen[name] = append(wanted, name), true
+			}
+		}
+	}
+	return wanted
+}
+
+// InTable reports whether the table has each column that a question names.
+func (q *Questions) InTable(table *tablefile.Index) bool {
+	return !slices.ContainsFunc(q.parsed, func(p parsedAsk) bool {
+		return slices.ContainsFunc(p.inputs(), func(name string) bool { return table.Find(name) < 0 })
+	})
+}
+
+// Bind finds the columns that the questions name. A column of the table has precedence over one
+// that a question fills. hint is tablefile.Source.Hint.
+func (q *Questions) Bind(columns []string, hint string) (*Graph, error) {
+	names, inputs := q.added()
+	var table, added tablefile.Index
+	table.Extend(columns)
+	added.Extend(names)
+	g := &Graph{Inputs: make([][]Input, len(q.Asks))}
+	for i := range q.parsed {
+		for n, name := range q.parsed[i].inputs() {
+			if at := table.Find(name); at >= 0 {
+				g.Inputs[i] = append(g.Inputs[i], Input{-1, at})
+			} else if at := added.Find(name); at >= 0 && inputs[at].Ask != i {
+				g.Inputs[i] = append(g.Inputs[i], inputs[at])
+			} else {
+				return nil, q.unknownInput(i, n, name, columns, hint)
+			}
+		}
+	}
+	return g, q.sort(g)
+}
+
+func (q *Questions) unknownInput(ask, input int, name string, columns []string, hint string) error {
+	known := slices.Clone(columns)
+	names, inputs := q.added()
+	for i, in := range inputs {
+		if in.Ask != ask && !slices.Contains(columns, names[i]) {
+			known = append(known, names[i])
+		}
+	}
+	err := unknown(name, known, hint)
+	if input >= len(q.parsed[ask].Names) {
+		err.Key = fieldWhen
+	}
+	return q.Named(ask, err)
+}
+
+// sort fills in g.Order. Independent questions keep their order.
+func (q *Questions) sort(g *Graph) error {
+	var visit func(ask int, path []int) error
+	visit = func(ask int, path []int) error {
+		if slices.Contains(g.Order, ask) {
+			return nil
+		}
+		if at := slices.Index(path, ask); at >= 0 {
+			var names []string
+			for _, i := range append(path[at:], ask) {
+				names = append(names, shownName(q.Asks[i].Columns[0].Name))
+			}
+			return q.Named(ask, fault.New(fault.Invalid, "table.ask", fieldQuestion, "needs its own answer: %s",
+				strings.Join(names, " -> ")).WithRemedy("remove one of these names from its question"))
+		}
+		for _, in := range g.Inputs[ask] {
+			if in.Ask < 0 {
+				continue
+			}
+			if err := visit(in.Ask, append(path, ask)); err != nil {
+				return err
+			}
+		}
+		g.Order = append(g.Order, ask)
+		return nil
+	}
+	for ask := range q.Asks {
+		if err := visit(ask, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Replaced returns a note for each column of the table that gets answers.
+func (q *Questions) Replaced(columns []string) (notes []string) {
+	for _, a := range q.Added() {
+		if slices.Contains(columns, a.Name) {
+			notes = append(notes, fmt.Sprintf("the answers replace the column %.100q; name another column to keep it", a.Name))
+		}
+	}
+	return notes
+}
+
+// Value is an input of a question. Failed is the name of its column if that has no answer.
+type Value struct{ Text, Failed string }
+
+// ValueOf returns the value that an answer gives to other questions.
+func (q *Questions) ValueOf(in Input, a Answer) Value {
+	ask := &q.Asks[in.Ask]
+	if !a.Answered && a.Failure == "" {
+		return Value{}
+	}
+	values, err := ask.values(a.Text)
+	if !a.Answered || err != nil {
+		return Value{Failed: ask.Columns[in.Column].Name}
+	}
+	return Value{Text: values[in.Column]}
+}
+
+// Prompt returns the question about a row, from a value for each of Graph.Inputs. If there is
+// nothing to ask, the prompt is empty and instead is the outcome. used counts the bytes of the
+// questions about the row.
+func (q *Questions) Prompt(ask int, values []Value, used *int) (prompt string, instead Answer) {
+	p := &q.parsed[ask]
+	texts := make([]string, len(values))
+	for i, v := range values {
+		texts[i] = v.Text
+	}
+	failed := func(v Value) bool { return v.Failed != "" }
+	tested := len(p.Names)
+	if !slices.ContainsFunc(values[tested:], failed) && !p.condition.holds(texts[tested:]) {
+		return "", Answer{Skipped: true}
+	}
+	if at := slices.IndexFunc(values, failed); at >= 0 {
+		return "", Answer{Failure: fmt.Sprintf("not asked, because the column %.100q has no answer", values[at].Failed)}
+	}
+	prompt = p.fill(texts, rowQuestionsMax-*used)
+	if prompt == questionTooLong || prompt == rowTooLong {
+		return "", Answer{Failure: fault.Sentence(q.Validate(q.Spec(ask, prompt)))}
+	}
+	*used += len(prompt)
+	return prompt, Answer{Skipped: prompt == ""}
+}

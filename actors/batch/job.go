@@ -1,0 +1,184 @@
+package batch
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/tenant"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Job makes a table batch a run of a table job. A job uses the answer cache. A retry or a
+// correction starts another run, which finds all other answers there.
+type Job struct {
+	ID      string `json:"id"`                // of the first run, without the tenant
+	Run     int    `json:"run"`               // from 1
+	Request string `json:"request,omitempty"` // identifies the retry that started this run
+	Plan    *Plan  `json:"plan,omitempty"`    // nil until the table is expanded
+}
+
+// Plan is what the expansion of a run has found.
+type Plan struct {
+	PlanCounts
+	Index     string              `json:"index"`               // file with the planHead of Header.Cells
+	Dependent bool                `json:"dependent,omitempty"` // Lines wait for other lines.
+	Examples  [][]columns.Example `json:"examples,omitempty"`  // of each question
+}
+
+// PlanCounts says what became of the cells of a table before any question was asked.
+type PlanCounts struct {
+	Rows    uint64 `json:"rows" doc:"Rows of the table."`
+	Cells   uint64 `json:"cells" doc:"Cells that need an answer. One answer for several columns counts once."`
+	New     uint64 `json:"new" doc:"Different questions without an answer. Those that wait for another answer may turn out to need none."`
+	Reused  uint64 `json:"reused" doc:"Cells with an answer from the cache, or with a correction."`
+	Same    uint64 `json:"same" doc:"Cells with the new question of another cell."`
+	Refused uint64 `json:"refused" doc:"Cells that cannot be asked, for example because they are too long."`
+}
+
+// plan returns the Plan of a job that has one, or nil.
+func (h *Header) plan() *Plan {
+	if h.Job == nil {
+		return nil
+	}
+	return h.Job.Plan
+}
+
+// questions returns what the batch asks, with the examples of its plan.
+func (h *Header) questions() (*columns.Questions, error) {
+	q, err := h.Table.questions()
+	if p := h.plan(); p != nil && err == nil {
+		for i, examples := range p.Examples {
+			q.Asks[i].Examples = examples
+		}
+	}
+	return q, err
+}
+
+// runID returns the id of a run of the job that the batch belongs to.
+func (j *Job) runID(batch string, run int) string {
+	if run == 1 {
+		return tenant.Beside(batch, j.ID)
+	}
+	return tenant.Beside(batch, idPrefix+derived("run", j.ID+" "+strconv.Itoa(run)))
+}
+
+// Newest returns the newest run of the job that a batch belongs to, or else the batch.
+func (b *Batches) Newest(ctx context.Context, id string) (Item, error) {
+	s, err := b.Get(ctx, id)
+	if err != nil || s.Header.Job == nil {
+		return Item{id, s}, err
+	}
+	newest := Item{id, s}
+	for step := 1; step > 0; { // Runs are numbered without gaps.
+		job := newest.State.Header.Job
+		next := job.runID(id, job.Run+step)
+		switch s, err := b.Get(ctx, next); {
+		case err == nil:
+			newest, step = Item{next, s}, 2*step
+		case fault.KindOf(err) == fault.NotFound:
+			step /= 2
+		default:
+			return Item{}, err
+		}
+	}
+	return newest, nil
+}
+
+// shown returns the run whose cells are shown for a batch: the newest one that has a plan.
+func (b *Batches) shown(ctx context.Context, id string) (shown, newest Item, err error) {
+	if newest, err = b.Newest(ctx, id); err != nil {
+		return shown, newest, err
+	}
+	for shown = newest; ; {
+		job := shown.State.Header.Job
+		if job == nil || job.Plan != nil || job.Run == 1 {
+			return shown, newest, nil
+		}
+		earlier := job.runID(id, job.Run-1)
+		s, err := b.Get(ctx, earlier)
+		if fault.KindOf(err) == fault.NotFound {
+			return shown, newest, nil
+		}
+		if err != nil {
+			return shown, newest, err
+		}
+		shown = Item{earlier, s}
+	}
+}
+
+// retryJob starts another run, unless the newest one has not ended or is the one of this request.
+func (b *Batches) retryJob(ctx context.Context, request, of string, again Again) (Item, error) {
+	newest, err := b.Newest(ctx, of)
+	if err != nil {
+		return newest, err
+	}
+	s := newest.State
+	switch {
+	case s.Header.Job.Request == request || !s.Phase.Final() && newest.ID != of:
+		return newest, nil
+	case !s.Phase.Final():
+		return Item{}, notEnded(of, s)
+	}
+	return b.nextRun(ctx, newest, request, again)
+}
+
+// nextRun starts the run after last. If another request has just started it, it returns that one.
+func (b *Batches) nextRun(ctx context.Context, last Item, request string, again Again) (Item, error) {
+	h := *last.State.Header
+	h.InputFile, h.TableFile, h.Cells, h.TableNotes = h.Input(), "", "", nil
+	h.RetryOf, h.Job = last.ID, &Job{ID: h.Job.ID, Run: h.Job.Run + 1, Request: request}
+	h.Priority = last.State.Priority
+	if err := again.apply(&h); err != nil {
+		return Item{}, err
+	}
+	id := h.Job.runID(last.ID, h.Job.Run)
+	s, err := b.Create(ctx, id, &h)
+	if fault.KindOf(err) == fault.Conflict {
+		if there, missing := b.Get(ctx, id); missing == nil {
+			s, err = there, nil
+		}
+	}
+	return Item{id, s}, err
+}
+
+// awaitEarlierRun returns when the previous run has ended, so that its answers are in the cache.
+func (d *worker) awaitEarlierRun(ctx context.Context, h *Header) error {
+	for wait := lookMin; h.RetryOf != ""; wait = min(2*wait, lookMax) {
+		s, err := d.load(ctx, h.RetryOf)
+		if fault.KindOf(err) == fault.NotFound || err == nil && s.Phase.Final() {
+			return nil
+		}
+		if err == nil && s.Phase != Cancelling {
+			_, err = d.Router.Ask(ctx, Key(h.RetryOf), Cancel{})
+		}
+		if err != nil && fault.KindOf(err) != fault.Conflict { // A batch that is ending refuses.
+			return err
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// planKeys returns the keys of the files of an expansion. Each expansion of a job has its own,
+// because the cache may have changed since the previous one.
+func planKeys(batch string, expansion int) (lines, rows, index string) {
+	name := batch + " " + strconv.Itoa(expansion)
+	return linesKey(name), "rows of " + name, "index of " + name
+}
+
+// dropPlans deletes the files of the first n expansions of a job.
+func (o *Options) dropPlans(ctx context.Context, batch string, n int) (err error) {
+	ctx = tenant.With(ctx, tenant.Of(batch))
+	for ; n > 0 && err == nil; n-- {
+		lines, rows, index := planKeys(batch, n)
+		err = errors.Join(o.Files.DeleteInner(ctx, lines), o.Files.DeleteInner(ctx, rows), o.Files.DeleteInner(ctx, index))
+	}
+	return err
+}

@@ -1,0 +1,172 @@
+package openai
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"strconv"
+
+	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/tenant"
+)
+
+func (s *server) jobRoutes(mux *http.ServeMux) {
+	mux.HandleFunc("GET /v1/batches/{id}/rows", s.batchRows)
+	mux.HandleFunc("POST /v1/batches/{id}/cells", s.correctCells)
+	mux.HandleFunc("POST /v1/files/{id}/estimate", s.estimateTable)
+	mux.HandleFunc("POST /v1/files/{id}/prompts", s.newPrompts)
+	mux.HandleFunc("POST /v1/answers", s.importAnswers)
+	mux.HandleFunc("DELETE /v1/answers", s.clearAnswers)
+}
+
+// jobObject is the part of a batch that is about its job.
+type jobObject struct {
+	ID       string            `json:"id" doc:"Id of the first run. The routes for rows, cells and content show the newest run under any id."`
+	Run      int               `json:"run" doc:"Number of this run, from 1."`
+	Plan     *batch.PlanCounts `json:"plan,omitempty" required:"false" doc:"Missing until the table has been read."`
+	Supplied uint64            `json:"supplied" doc:"Completed lines that needed no engine once their inputs were known."`
+	Cut      uint64            `json:"incomplete" doc:"Completed lines whose answer is cut off or empty. Their cells have failed."`
+}
+
+func jobOf(s *batch.State) *jobObject {
+	job := s.Header.Job
+	if job == nil {
+		return nil
+	}
+	o := &jobObject{ID: job.ID, Run: job.Run, Supplied: s.Supplied, Cut: s.Incomplete}
+	if job.Plan != nil {
+		o.Plan = &job.Plan.PlanCounts
+	}
+	return o
+}
+
+// boolParameter reads a parameter that is false by default.
+func boolParameter(r *http.Request, name string) (bool, error) {
+	text := r.URL.Query().Get(name)
+	value, err := strconv.ParseBool(cmp.Or(text, "false"))
+	if err != nil {
+		return false, Invalid(name, "", "'%s' is %.40q: use true or false", name, text)
+	}
+	return value, nil
+}
+
+func rowQuery(r *http.Request) (q batch.RowQuery, err error) {
+	if err := known(r, "after", "limit", "state", "search", "column", "value", "counts"); err != nil {
+		return q, err
+	}
+	query := r.URL.Query()
+	q.State, q.Search, q.Column = query.Get("state"), query.Get("search"), query.Get("column")
+	if query.Has("value") {
+		q.Value = new(query.Get("value"))
+	}
+	if q.After, err = strconv.ParseUint(cmp.Or(query.Get("after"), "0"), 10, 63); err != nil {
+		return q, Invalid("after", "", "'after' is %.40q: use the number of a row", query.Get("after"))
+	}
+	if q.Limit, err = strconv.Atoi(cmp.Or(query.Get("limit"), strconv.Itoa(batch.RowsDefault))); err != nil {
+		return q, Invalid("limit", "", "'limit' is %.40q: use 0 to %d", query.Get("limit"), batch.RowsMax)
+	}
+	q.Counts, err = boolParameter(r, "counts")
+	return q, err
+}
+
+// answerCostly answers with what f returns, unless something is wrong already. f reads a table.
+func (s *server) answerCostly(w http.ResponseWriter, r *http.Request, err error, f func() (any, error)) {
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	leave, ok := s.costly(w, r)
+	if !ok {
+		return
+	}
+	defer leave()
+	v, err := f()
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, v)
+}
+
+func (s *server) batchRows(w http.ResponseWriter, r *http.Request) {
+	query, err := rowQuery(r)
+	s.answerCostly(w, r, err, func() (any, error) {
+		page, err := s.Batches.Rows(r.Context(), r.PathValue("id"), query)
+		if err == nil {
+			page.Batch = tenant.Bare(page.Batch)
+		}
+		return page, err
+	})
+}
+
+type correctRequest struct {
+	Cells []batch.Correction `json:"cells"`
+	Start *bool              `json:"start,omitempty" required:"false" doc:"false: only store the changes; the next run shows them."`
+}
+
+func (s *server) correctCells(w http.ResponseWriter, r *http.Request) {
+	var q correctRequest
+	s.answerCostly(w, r, s.batchBody(w, r, &q), func() (any, error) {
+		run, err := s.Batches.Correct(r.Context(), r.PathValue("id"), q.Cells, q.Start == nil || *q.Start)
+		if err != nil {
+			return nil, err
+		}
+		return batchOf(tenant.Bare(run.ID), run.State), nil
+	})
+}
+
+func (s *server) estimateTable(w http.ResponseWriter, r *http.Request) {
+	var t batch.Table
+	s.answerCostly(w, r, s.batchBody(w, r, &t), func() (any, error) { return s.Batches.Estimate(r.Context(), r.PathValue("id"), &t) })
+}
+
+func (s *server) newPrompts(w http.ResponseWriter, r *http.Request) {
+	var t batch.Table
+	if err := s.batchBody(w, r, &t); err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	leave, ok := s.costly(w, r)
+	if !ok {
+		return
+	}
+	defer leave()
+	out := &late{s: s, w: w, begin: func() { w.Header().Set("Content-Type", mediaOf[tablefile.JSONL]) }}
+	buffered := bufio.NewWriterSize(out, 64<<10)
+	enc := json.NewEncoder(buffered)
+	err := s.Batches.NewPrompts(r.Context(), r.PathValue("id"), &t, func(a batch.KnownAnswer) error { return enc.Encode(a) })
+	if err == nil {
+		err = buffered.Flush()
+	}
+	out.end(w, r, err)
+}
+
+type importRequest struct {
+	Table   batch.Table         `json:"table"`
+	Answers []batch.KnownAnswer `json:"answers"`
+}
+
+type importedObject struct {
+	Received int `json:"received"`
+}
+
+func (s *server) importAnswers(w http.ResponseWriter, r *http.Request) {
+	var q importRequest
+	s.answerCostly(w, r, s.batchBody(w, r, &q), func() (any, error) {
+		return importedObject{len(q.Answers)}, s.Batches.ImportAnswers(r.Context(), &q.Table, q.Answers)
+	})
+}
+
+type clearedObject struct {
+	Deleted int `json:"deleted"`
+}
+
+func (s *server) clearAnswers(w http.ResponseWriter, r *http.Request) {
+	corrections, err := boolParameter(r, "corrections")
+	s.answerCostly(w, r, cmp.Or(known(r, "corrections"), err), func() (any, error) {
+		n, err := s.Batches.ClearAnswers(r.Context(), corrections)
+		return clearedObject{n}, err
+	})
+}
