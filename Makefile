@@ -1,7 +1,7 @@
 # Open-AutoGLM. The two commands: make run, make test. Everything they need beyond Go,
 # gcc, g++ and make (and for the tests node, npm, chromium, postgresql, etcd, redis and rabbitmq) they get themselves.
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-quick check npm python-sdks quality bench peers replay recover chaos brokers brokers-bench compat neighbours soak mutation settings fuzz clean
+.PHONY: help build run test test-quick check npm python-sdks quality bench peers peers-tables replay recover chaos brokers brokers-bench compat neighbours soak mutation settings fuzz clean
 
 GO_SOURCES := $(shell find cmd actors cluster persistence node -name '*.go' -not -path 'cmd/glm-worker/*') go.mod go.sum
 JOBS ?= 2
@@ -79,11 +79,16 @@ bench: build ## what it does a second, on this machine; BENCH="--only drain" for
 
 # The peers' benchmark gets 15 s for each drain instead of 90 s: asynq would use all of them in every round.
 PEERS ?= ../shared/peers
-peers: bin/autoglm ## compare with asynq and River (their benchmark is in PEERS), ROUNDS (5) times; BASELINE=PATH adds another autoglm binary
+peers: bin/autoglm peers-tables ## peers-tables, then compare with asynq and River (their benchmark is in PEERS), ROUNDS (5) times; BASELINE=PATH adds another autoglm binary
 	@test -f $(PEERS)/main.go || { echo "peers: $(PEERS) has no benchmark for asynq and River: set PEERS=FOLDER"; exit 1; }
 	@mkdir -p bin/peers && cp -f $(PEERS)/go.mod $(PEERS)/go.sum bin/peers && sed 's/90\*time.Second/15*time.Second/' $(PEERS)/main.go >bin/peers/main.go
 	@go -C bin/peers build -o peers .
 	@tools/measure/peers.py bin/autoglm bin/peers/peers --rounds $(or $(ROUNDS),5) $(if $(BASELINE),--baseline $(BASELINE))
+
+peers-tables: bin/autoglm ## compare autoglm table with a plain aiohttp loop on ROWS (50000) rows, then run ten times as many
+	@test -x bin/aiohttp/bin/pip || python3 -m venv bin/aiohttp
+	@bin/aiohttp/bin/pip install --quiet --disable-pip-version-check aiohttp==3.14.5
+	@bin/aiohttp/bin/python tools/measure/tables.py bin/autoglm --rows $(or $(ROWS),50000)
 
 replay: ## run whole traces (from ../shared/data) through the dispatcher and print what its rules gain; make test runs excerpts
 	@AUTOGLM_REPLAY_ROWS=10000 go test -count=1 -v -timeout 20m -run 'TestReplay' ./actors
