@@ -88,6 +88,9 @@ func (h *Header) options(q *columns.Questions) tablefile.Options {
 	return tablefile.Options{Sheet: t.Sheet, Encoding: t.Encoding, HeaderRow: t.HeaderRow, NoHeader: t.NoHeader, Wanted: wanted}
 }
 
+// Parse checks the table and returns its questions, for a client that writes the answers itself.
+func (t *Table) Parse() (*columns.Questions, error) { return t.questions() }
+
 // questions reads what is asked. Errors name the fields of the request.
 func (t *Table) questions() (*columns.Questions, error) {
 	bad := func(key, format string, args ...any) *fault.Error {
