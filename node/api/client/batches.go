@@ -44,7 +44,18 @@ type Batch struct {
 		} `json:"data"`
 	} `json:"errors"`
 
+	Usage       BatchUsage `json:"usage"`
+	Job         *Job       `json:"job"`          // nil unless the batch is a run of a table job
+	PauseReason string     `json:"pause_reason"` // why the job has paused itself
+
 	Raw json.RawMessage `json:"-"` // the whole of it
+}
+
+// BatchUsage is what the answers of a batch have taken so far.
+type BatchUsage struct {
+	InputTokens  int64   `json:"input_tokens"`
+	OutputTokens int64   `json:"output_tokens"`
+	Cost         float64 `json:"cost"`
 }
 
 // Final tells whether the batch is for ever as it is.
@@ -101,6 +112,12 @@ type Table struct {
 	Encoding  string     `json:"encoding,omitempty"`
 	HeaderRow int        `json:"header_row,omitempty"` // the row with the column names, from 1; 0: it is guessed
 	NoHeader  bool       `json:"no_header,omitempty"`
+	Parameters
+
+	Reuse  bool   `json:"reuse,omitempty"`  // use the answer cache
+	Fresh  bool   `json:"fresh,omitempty"`  // ask again, and replace the answers in the cache
+	Cache  string `json:"cache,omitempty"`  // name of a separate part of the cache
+	Sample int    `json:"sample,omitempty"` // only so many rows from all over the table
 }
 
 // Question is asked about each row. One of Column, Columns and Schema names what its answer fills.
@@ -109,6 +126,20 @@ type Question struct {
 	Column   string          `json:"column,omitempty"`
 	Columns  string          `json:"columns,omitempty"` // like 'topic: billing|other; urgency: 1-5'
 	Schema   json.RawMessage `json:"schema,omitempty"`  // of a JSON object
+
+	When   string     `json:"when,omitempty"`   // condition on the cells of the row
+	Model  string     `json:"model,omitempty"`  // "": that of the table
+	System string     `json:"system,omitempty"` // "": that of the table
+	Steps  task.Steps `json:"steps,omitempty"`  // follow the question
+	Parameters
+}
+
+// Parameters are the fields of the same names in each task of a table or a question.
+type Parameters struct {
+	MaxTokens       int                        `json:"max_tokens,omitempty"`
+	Temperature     *float64                   `json:"temperature,omitempty"`
+	ReasoningEffort string                     `json:"reasoning_effort,omitempty"`
+	Params          map[string]json.RawMessage `json:"params,omitempty"`
 }
 
 // Preview is the start of a table.
@@ -160,6 +191,21 @@ func (c *Client) UploadFile(ctx context.Context, name string, f io.Reader, sent 
 	if err := c.call(ctx, "client.upload", http.MethodGet, "/v1/files?limit=1", nil, nil); err != nil { // finds a node that answers: a stream is sent once
 		return "", err
 	}
+	return c.sendFile(ctx, c.servers.current(), name, &counted{f, sent})
+}
+
+// UploadFileOnce is UploadFile with an idempotency key: the same key and content give the same
+// file. A failed upload is repeated, also at another node.
+func (c *Client) UploadFileOnce(ctx context.Context, name string, f io.ReaderAt, size int64, key string) (string, error) {
+	for b := c.newBackoff(); ; {
+		id, err := c.sendFile(ctx, b.base, name, io.NewSectionReader(f, 0, size), "Idempotency-Key", key)
+		if err == nil || !b.wait(ctx, err) {
+			return id, err
+		}
+	}
+}
+
+func (c *Client) sendFile(ctx context.Context, base, name string, f io.Reader, headers ...string) (string, error) {
 	r, w := io.Pipe()
 	defer r.Close() // which ends the writer
 	form := multipart.NewWriter(w)
@@ -170,14 +216,14 @@ func (c *Client) UploadFile(ctx context.Context, name string, f io.Reader, sent 
 			part, err = form.CreateFormFile("file", name)
 		}
 		if err == nil {
-			_, err = io.Copy(part, &counted{f, sent})
+			_, err = io.Copy(part, f)
 		}
 		if err == nil {
 			err = form.Close()
 		}
 		w.CloseWithError(err)
 	}()
-	resp, err := c.send(ctx, c.servers.current(), "client.upload", http.MethodPost, "/v1/files", form.FormDataContentType(), r)
+	resp, err := c.send(ctx, base, "client.upload", http.MethodPost, "/v1/files", form.FormDataContentType(), r, headers...)
 	if err != nil {
 		return "", err
 	}

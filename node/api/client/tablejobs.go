@@ -1,0 +1,129 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// Job is the part of a Batch that is about its table job.
+type Job struct {
+	ID         string `json:"id"`         // of the first run
+	Run        int    `json:"run"`        // from 1
+	Plan       *Plan  `json:"plan"`       // nil until the server has read the table
+	Supplied   int64  `json:"supplied"`   // completed lines that needed no engine
+	Incomplete int64  `json:"incomplete"` // completed lines whose answer is cut off or empty
+}
+
+// Plan counts the cells of a table before any question is asked.
+type Plan struct {
+	Rows    int64 `json:"rows"`
+	Cells   int64 `json:"cells"`   // that need an answer
+	New     int64 `json:"new"`     // different questions without an answer
+	Reused  int64 `json:"reused"`  // cells with an answer from the cache
+	Same    int64 `json:"same"`    // cells with the new question of another cell
+	Refused int64 `json:"refused"` // cells that cannot be asked
+}
+
+// Estimate says what a table job would take.
+type Estimate struct {
+	Plan
+	PromptTokens int64    `json:"prompt_tokens"`
+	OutputTokens int64    `json:"completion_tokens"`
+	Cost         float64  `json:"cost"`
+	Seconds      *float64 `json:"seconds"` // nil: no engine has answered yet
+	Guessed      bool     `json:"guessed"` // The cache has no answer from which to take the tokens.
+}
+
+// RowPage is a part of the table of a batch, with the answers so far.
+type RowPage struct {
+	Batch   string   `json:"batch"` // the newest run of the job
+	Columns []string `json:"columns"`
+	Rows    []Row    `json:"data"`
+	Last    int64    `json:"last"` // the next page begins after this row
+	HasMore bool     `json:"has_more"`
+}
+
+// Row is a row of a table with the outcome of each question.
+type Row struct {
+	Number  int64     `json:"row"` // from 1
+	Cells   []string  `json:"cells"`
+	Answers []RowCell `json:"answers"`
+}
+
+// RowCell is the outcome of one question about one row.
+type RowCell struct {
+	State   string   `json:"state"`  // failed, pending, warning, answered, reused, corrected or skipped
+	Values  []string `json:"values"` // one for each column of the question; nil without an answer
+	Text    string   `json:"text"`   // the answer as JSON, if the question has columns or a schema
+	Error   string   `json:"error"`
+	Warning string   `json:"warning"`
+}
+
+// Prompt is a question about one row, with its answer if the caller has one.
+type Prompt struct {
+	Question int    `json:"question"` // position in Table.Questions
+	Prompt   string `json:"prompt"`
+	Answer   string `json:"answer,omitempty"`
+}
+
+// Rows returns up to limit rows of the table of a batch that follow the row with the number after.
+func (c *Client) Rows(ctx context.Context, id string, after int64, limit int) (*RowPage, error) {
+	q := url.Values{"after": {strconv.FormatInt(after, 10)}, "limit": {strconv.Itoa(limit)}}
+	page := &RowPage{}
+	return page, c.call(ctx, "client.rows", http.MethodGet, "/v1/batches/"+url.PathEscape(id)+"/rows?"+q.Encode(), nil, page)
+}
+
+// EstimateTable compares the questions about an uploaded table with the answer cache.
+func (c *Client) EstimateTable(ctx context.Context, file string, t *Table) (*Estimate, error) {
+	e := &Estimate{}
+	return e, c.ask(ctx, "client.estimate", http.MethodPost, "/v1/files/"+url.PathEscape(file)+"/estimate", copyWithin, t, e)
+}
+
+// NewPrompts calls f with each prompt about an uploaded table that the answer cache lacks. f must
+// not wait for another request about a table, because the server limits how many run at once.
+func (c *Client) NewPrompts(ctx context.Context, file string, t *Table, f func(Prompt) error) error {
+	const op = "client.prompts"
+	body, err := json.Marshal(t)
+	if err != nil {
+		return fault.New(fault.Invalid, op, "", "%w", err)
+	}
+	path := "/v1/files/" + url.PathEscape(file) + "/prompts"
+	resp, err := c.send(ctx, c.servers.current(), op, http.MethodPost, path, "application/json", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	for lines := json.NewDecoder(resp.Body); ; {
+		var p Prompt
+		if err := lines.Decode(&p); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return fault.New(fault.Unavailable, op, "", "the response is incomplete: %w", err)
+		}
+		if err := f(p); err != nil {
+			return err
+		}
+	}
+}
+
+// AddAnswers adds answers to the cache. It does not replace an answer that the cache has.
+func (c *Client) AddAnswers(ctx context.Context, t *Table, answers []Prompt) error {
+	return c.call(ctx, "client.answers", http.MethodPost, "/v1/answers", map[string]any{"table": t, "answers": answers}, nil)
+}
+
+// RecipeTable returns the table object of a recipe that is saved on the server.
+func (c *Client) RecipeTable(ctx context.Context, name string) (json.RawMessage, error) {
+	var recipe struct {
+		Table json.RawMessage `json:"table"`
+	}
+	err := c.call(ctx, "client.recipe", http.MethodGet, "/v1/recipes/"+url.PathEscape(name), nil, &recipe)
+	return recipe.Table, err
+}
