@@ -53,7 +53,7 @@ type Question struct {
 const (
 	questionsMax  = 100
 	columnNameMax = 255 // bytes of a new column's name
-	sampleMax     = 10_000
+	SampleMax     = 10_000
 	cacheNameMax  = 255
 )
 
@@ -103,8 +103,8 @@ func (t *Table) questions() (*columns.Questions, error) {
 		return nil, bad("table.questions", "has %d questions; the limit is %d", len(t.Questions), questionsMax)
 	case t.Rows < 0:
 		return nil, bad("table.rows", "is %d: use 0 for all rows, or a positive number", t.Rows)
-	case t.Sample < 0 || t.Sample > sampleMax:
-		return nil, bad("table.sample", "is %d: use 0 for all rows, or up to %d", t.Sample, sampleMax)
+	case t.Sample < 0 || t.Sample > SampleMax:
+		return nil, bad("table.sample", "is %d: use 0 for all rows, or up to %d", t.Sample, SampleMax)
 	case t.Sample > 0 && t.Rows > 0:
 		return nil, bad("table.sample", "is set together with rows").WithRemedy("use one of them")
 	case len(t.Cache) > cacheNameMax:

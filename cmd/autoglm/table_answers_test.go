@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -112,12 +113,14 @@ func TestAnInterruptedTableKeepsAnswersWithWarnings(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	x := newTables(t, scriptedEngine(t, interrupt))
+	var asked atomic.Int64
+	x := newTables(t, scriptedEngine(t, interrupt, func() { asked.Add(1) }))
 	args := []string{x.file("in.csv", "Text\n"+strings.Repeat("word ", 2000)+"long\n"), "--ask", "q=Say {Text}", "--format", "jsonl"}
 	_, _, err := x.run(ctx, "", args...)
 	require.Error(t, err)
 	out, told := x.must(args...)
-	require.Contains(t, told, "0 answered, 0 failed, 1 reused")
+	require.Contains(t, told, "1 answered, 0 failed, 0 reused")
+	require.EqualValues(t, 1, asked.Load())
 	require.Contains(t, jsonRows(t, out)[0]["warnings"], "truncated prompt")
 }
 
@@ -141,6 +144,6 @@ func TestTableParameters(t *testing.T) {
 		_, _, err := x.run(t.Context(), "", append(args, flag, value)...)
 		require.ErrorContains(t, err, flag)
 	}
-	_, told := x.must(args[0], "--ask", "q=Greet {{Text}}")
-	require.Contains(t, told, "names no column")
+	_, _, err := x.run(t.Context(), "", args[0], "--ask", "q=Greet {{Text}}")
+	require.ErrorContains(t, err, "--ask: names no column")
 }

@@ -19,8 +19,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/open-autoglm/autoglm/actors/batch/columns"
-	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node"
@@ -61,9 +60,14 @@ func (x *tables) run(ctx context.Context, in string, args ...string) (out, told 
 	app := cli.New("test")
 	app.In, app.Out, app.Err = strings.NewReader(in), &o, &e
 	root := newRoot(app)
-	root.SetArgs(append(append([]string{"table"}, args...), "--server", "http://"+x.node.HTTPAddr(), "--answers", filepath.Join(x.dir, "answers.db")))
+	root.SetArgs(x.arguments(args))
 	err = root.ExecuteContext(ctx)
 	return o.String(), e.String(), err
+}
+
+// arguments returns a command line in which args override the defaults of the test.
+func (x *tables) arguments(args []string) []string {
+	return append([]string{"table", "--server", "http://" + x.node.HTTPAddr(), "--answers", filepath.Join(x.dir, "answers.db")}, args...)
 }
 
 func (x *tables) must(args ...string) (out, told string) {
@@ -88,12 +92,13 @@ func TestTable(t *testing.T) {
 	require.Contains(t, told, "3 answered, 0 failed, 0 reused")
 
 	out, told = x.must(in, "--ask", "x=Hi {Name}", "--sample", "2")
-	require.Contains(t, out, "José  Hi José\nAnna  Hi Anna\n")
+	require.Regexp(t, `^NAME +X\n(\S+ +Hi \S+\n){2}$`, out)
 	require.Contains(t, told, "the whole table: 3 rows, 1 more questions")
 
-	out, _, err := x.run(t.Context(), "Name\tN\na\t1\n", "-", "--ask", "Name=Mr {Name}")
+	out, told, err := x.run(t.Context(), "Name\tN\na\t1\n", "-", "--ask", "Name=Mr {Name}")
 	require.NoError(t, err)
 	require.Equal(t, "Name\tN\nMr a\t1\n", out, "a column is replaced")
+	require.Contains(t, told, `the answers replace the column "Name"`)
 }
 
 // TestExcelReadsTheTable: a file begins with a byte order mark wherever its characters beyond ASCII are, and only then.
@@ -197,7 +202,8 @@ func TestATableGoesOn(t *testing.T) {
 	require.Error(t, err)
 	out, told := x.must(in, "--ask", "a=#echo latency=2s\n{n}")
 	require.Equal(t, 301, strings.Count(out, "\n"))
-	require.Contains(t, told, " 0 answered, 0 failed, 300 reused", "all are answers of the batch that was interrupted")
+	require.Contains(t, told, "continuing the job")
+	require.Contains(t, told, "300 answered, 0 failed, 0 reused")
 	var list bytes.Buffer
 	app := cli.New("test")
 	app.Out, app.Err = &list, io.Discard
@@ -231,7 +237,7 @@ func TestMistakesWithTables(t *testing.T) {
 func TestParseAsk(t *testing.T) {
 	a, err := parseAsk(" country = is {a}=b? ")
 	require.NoError(t, err)
-	require.Equal(t, columns.Ask{Question: " is {a}=b? ", Columns: []tablefile.Added{{Name: "country"}}}, a)
+	require.Equal(t, batch.Question{Question: " is {a}=b? ", Column: "country"}, a)
 	for _, text := range []string{"", "question {a}", "=q", "a= "} {
 		_, err := parseAsk(text)
 		require.NotEmpty(t, fault.RemedyOf(err), text)

@@ -62,18 +62,6 @@ func (q *Questions) Names() (names []string, err error) {
 	return names, err
 }
 
-// Warnings returns a warning for each question that names no column.
-func (q *Questions) Warnings() (warnings []string) {
-	all, _ := q.templates() // Names reports the error.
-	for i, t := range all {
-		if len(t.Names) == 0 {
-			warnings = append(warnings, fmt.Sprintf("the question %.100q names no column, so all rows get the same answer: "+
-				"write a column in single braces, like {Name}", q.Asks[i].Question))
-		}
-	}
-	return warnings
-}
-
 // Added returns all columns that are filled.
 func (q *Questions) Added() (all []tablefile.Added) {
 	for _, a := range q.Asks {

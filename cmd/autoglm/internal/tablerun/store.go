@@ -1,8 +1,11 @@
 package tablerun
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"database/sql"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -13,34 +16,18 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// key stands for a question to a model: its hash.
-type key [16]byte
+// Store is the file of the flag --answers. Several commands may use it at once, also those of
+// earlier versions, which fill its table of answers.
+type Store struct{ db *sql.DB }
 
-func keyOf(question []byte) key {
-	sum := sha256.Sum256(question)
-	return key(sum[:16])
+// run is the job that a command waits for.
+type run struct {
+	file  string // id of the uploaded table
+	key   string // idempotency key of the batch
+	batch string // "" until the server has answered
 }
 
-// Store keeps answers by their questions, in a file that several runs may use at once.
-type Store struct {
-	db      *sql.DB
-	in      transaction
-	pending int // writes in it
-}
-
-// transaction is which one is open.
-type transaction int
-
-const (
-	none transaction = iota
-	own              // of this run's temporary tables: it keeps nobody waiting
-	all              // of the answers: other runs wait for its end
-)
-
-// commitEvery is how many writes are one transaction.
-const commitEvery = 5000
-
-// StorePath is where answers are kept unless another file is named.
+// StorePath is the file of the Store unless another one is named.
 func StorePath() string {
 	dir, err := os.UserCacheDir()
 	if err != nil {
@@ -64,140 +51,74 @@ func OpenStore(path string) (*Store, error) {
 	if err != nil {
 		return nil, cannot(err)
 	}
-	db, err := sql.Open("sqlite", "file:"+path+"?_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)&_pragma=cache_size(-65536)")
+	db, err := sql.Open("sqlite", "file:"+path+"?_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)")
 	if err != nil {
 		return nil, cannot(err)
 	}
-	db.SetMaxOpenConns(1) // temporary tables belong to a connection
-	s := &Store{db: db}
+	db.SetMaxOpenConns(1)
 	for _, q := range []string{
 		"CREATE TABLE IF NOT EXISTS answers (key BLOB PRIMARY KEY, answer TEXT NOT NULL) WITHOUT ROWID",
-		"CREATE TABLE IF NOT EXISTS jobs (job TEXT PRIMARY KEY, file TEXT NOT NULL) WITHOUT ROWID",
-		"CREATE TEMP TABLE asked (key BLOB PRIMARY KEY) WITHOUT ROWID",
-		"CREATE TEMP TABLE failed (key BLOB PRIMARY KEY, reason TEXT NOT NULL) WITHOUT ROWID",
-		"CREATE TEMP TABLE warned (key BLOB PRIMARY KEY, answer TEXT NOT NULL, warning TEXT NOT NULL) WITHOUT ROWID",
+		"CREATE TABLE IF NOT EXISTS runs (id TEXT PRIMARY KEY, file TEXT NOT NULL, key TEXT NOT NULL, batch TEXT NOT NULL)",
+		"CREATE TABLE IF NOT EXISTS cache_name (id INTEGER PRIMARY KEY, name TEXT NOT NULL)",
 	} {
 		if _, err := db.Exec(q); err != nil {
 			return nil, cannot(errors.Join(err, db.Close()))
 		}
 	}
-	return s, nil
+	return &Store{db}, nil
 }
 
-// Close ends it. What was not committed is lost.
-func (s *Store) Close() error {
-	return errors.Join(s.commit(), s.db.Close())
-}
+// Close closes the file.
+func (s *Store) Close() error { return s.db.Close() }
 
-func (s *Store) commit() error {
-	if s.in == none {
-		return nil
+// CacheName returns the name of the part of the server's cache that belongs to this file. The name
+// is random, so a new file has no answers.
+func (s *Store) CacheName() (name string, err error) {
+	if _, err = s.db.Exec("INSERT INTO cache_name VALUES (1, ?) ON CONFLICT DO NOTHING", randomName()); err == nil {
+		err = s.db.QueryRow("SELECT name FROM cache_name").Scan(&name)
 	}
-	s.in, s.pending = none, 0
-	_, err := s.db.Exec("COMMIT")
+	return name, err
+}
+
+func (s *Store) hasAnswers() (has bool, err error) {
+	err = s.db.QueryRow("SELECT EXISTS (SELECT 1 FROM answers)").Scan(&has)
+	return has, err
+}
+
+// answer returns an answer of an earlier version, or "". Those versions also kept empty answers.
+func (s *Store) answer(key []byte) (text string, err error) {
+	err = s.db.QueryRow("SELECT answer FROM answers WHERE key = ?", key).Scan(&text)
+	if errors.Is(err, sql.ErrNoRows) || err == nil && strings.TrimSpace(text) == "" {
+		return "", nil
+	}
+	return text, err
+}
+
+// begin records the job of a command until end.
+func (s *Store) begin(id string, r run) error {
+	_, err := s.db.Exec("INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?)", id, r.file, r.key, r.batch)
 	return err
 }
 
-// exec writes in a transaction, by hand: there is one connection, and the lock must be taken at the start, as a transaction that read before cannot get it
-// once another run has written.
-func (s *Store) exec(in transaction, query string, args ...any) (changed bool, err error) {
-	if s.in < in {
-		if err = s.commit(); err == nil {
-			_, err = s.db.Exec(map[transaction]string{own: "BEGIN", all: "BEGIN IMMEDIATE"}[in])
-		}
-		if err != nil {
-			return false, err
-		}
-		s.in = in
-	}
-	res, err := s.db.Exec(query, args...)
-	if err != nil {
-		return false, err
-	}
-	n, err := res.RowsAffected()
-	if s.pending++; err == nil && s.pending >= commitEvery {
-		err = s.commit()
-	}
-	return n > 0, err
-}
-
-func (s *Store) text(query string, args ...any) (text string, ok bool, err error) {
-	err = s.db.QueryRow(query, args...).Scan(&text)
-	if errors.Is(err, sql.ErrNoRows) {
-		return "", false, nil
-	}
-	return text, err == nil, err
-}
-
-// answer returns what was answered to a question. Earlier versions also kept empty answers.
-func (s *Store) answer(k key) (text string, ok bool, err error) {
-	text, _, err = s.text("SELECT answer FROM answers WHERE key = ?", k[:])
-	return text, strings.TrimSpace(text) != "", err
-}
-
-func (s *Store) keep(k key, answer string) error {
-	_, err := s.exec(all, "INSERT INTO answers VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET answer = excluded.answer", k[:], answer)
-	return err
-}
-
-// ask notes a question of this run, and tells whether it is new.
-func (s *Store) ask(k key) (bool, error) {
-	return s.exec(own, "INSERT INTO asked VALUES (?) ON CONFLICT DO NOTHING", k[:])
-}
-
-// fail notes why a question of this run has no answer.
-func (s *Store) fail(k key, reason string) error {
-	_, err := s.exec(own, "INSERT INTO failed VALUES (?, ?) ON CONFLICT DO NOTHING", k[:], reason)
-	return err
-}
-
-func (s *Store) failure(k key) (reason string, ok bool, err error) {
-	return s.text("SELECT reason FROM failed WHERE key = ?", k[:])
-}
-
-// warn keeps an answer with a warning for this run only. The next run asks again, because the user
-// may have removed the cause.
-func (s *Store) warn(k key, answer, warning string) error {
-	_, err := s.exec(own, "INSERT INTO warned VALUES (?, ?, ?) ON CONFLICT DO NOTHING", k[:], answer, warning)
-	return err
-}
-
-// warned returns what warn has kept; the warning is empty if there is nothing.
-func (s *Store) warned(k key) (answer, warning string, err error) {
-	err = s.db.QueryRow("SELECT answer, warning FROM warned WHERE key = ?", k[:]).Scan(&answer, &warning)
+// begun returns the job of a command that has not ended, or the zero run.
+func (s *Store) begun(id string) (r run, err error) {
+	err = s.db.QueryRow("SELECT file, key, batch FROM runs WHERE id = ?", id).Scan(&r.file, &r.key, &r.batch)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
 	}
-	return answer, warning, err
+	return r, err
 }
 
-// clear forgets the questions and failures of this run, but not its answers.
-func (s *Store) clear() error {
-	for _, q := range []string{"DELETE FROM asked", "DELETE FROM failed"} {
-		if _, err := s.exec(own, q); err != nil {
-			return err
-		}
-	}
-	return s.commit()
+func (s *Store) end(id string) error {
+	_, err := s.db.Exec("DELETE FROM runs WHERE id = ?", id)
+	return err
 }
 
-// begin notes which file has the questions of a job, until end.
-func (s *Store) begin(job, file string) error {
-	if _, err := s.exec(all, "INSERT INTO jobs VALUES (?, ?) ON CONFLICT (job) DO UPDATE SET file = excluded.file", job, file); err != nil {
-		return err
-	}
-	return s.commit()
-}
+func randomName() string { return strings.ToLower(rand.Text()) }
 
-// begun returns the file of a job that has not ended, "" where there is none.
-func (s *Store) begun(job string) (file string, err error) {
-	file, _, err = s.text("SELECT file FROM jobs WHERE job = ?", job)
-	return file, err
-}
-
-func (s *Store) end(job string) error {
-	if _, err := s.exec(all, "DELETE FROM jobs WHERE job = ?", job); err != nil {
-		return err
-	}
-	return s.commit()
+// digest returns a hash of values that have a JSON form.
+func digest(parts []any) string {
+	b, _ := json.Marshal(parts) // They are texts, and JSON that was read.
+	sum := sha256.Sum256(b)
+	return hex.EncodeToString(sum[:16])
 }

@@ -2,55 +2,34 @@ package tablerun
 
 import (
 	"path/filepath"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// TestSeveralRunsShareAnswers: each reads while others write, and none is turned away.
-func TestSeveralRunsShareAnswers(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "sub", "answers.db")
-	var wg sync.WaitGroup
-	for run := range 4 {
-		wg.Go(func() {
-			s, err := OpenStore(path)
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			for i := range 300 {
-				k := keyOf([]byte{byte(i), byte(i >> 8)})
-				_, _, err := s.answer(k)
-				fresh, err2 := s.ask(k)
-				if err != nil || err2 != nil || !fresh {
-					t.Errorf("run %d: %v %v %v", run, fresh, err, err2)
-					return
-				}
-				if err := s.keep(k, "answer"); err != nil {
-					t.Error(err)
-					return
-				}
-				if i%100 == 0 {
-					if err := s.commit(); err != nil {
-						t.Error(err)
-					}
-				}
-			}
-			if err := s.Close(); err != nil {
-				t.Error(err)
-			}
-		})
+func TestCommandsShareAStore(t *testing.T) {
+	open := func(path string) (*Store, string) {
+		s, err := OpenStore(path)
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, s.Close()) })
+		name, err := s.CacheName()
+		require.NoError(t, err)
+		return s, name
 	}
-	wg.Wait()
-	s, err := OpenStore(path)
+	path := filepath.Join(t.TempDir(), "sub", "answers.db")
+	first, firstName := open(path)
+	second, secondName := open(path)
+	_, otherName := open(path + "2")
+	require.Equal(t, firstName, secondName)
+	require.NotEqual(t, firstName, otherName)
+
+	want := run{"file", "key", "batch"}
+	require.NoError(t, first.begin("id", want))
+	got, err := second.begun("id")
 	require.NoError(t, err)
-	defer s.Close()
-	text, ok, err := s.answer(keyOf([]byte{43, 1}))
+	require.Equal(t, want, got)
+	require.NoError(t, second.end("id"))
+	got, err = first.begun("id")
 	require.NoError(t, err)
-	require.True(t, ok)
-	require.Equal(t, "answer", text)
-	fresh, err := s.ask(keyOf([]byte{43, 1}))
-	require.NoError(t, err)
-	require.True(t, fresh, "what is asked is a run's own")
+	require.Zero(t, got)
 }

@@ -1,89 +1,160 @@
 package tablerun
 
 import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/gob"
 	"errors"
 	"io"
 	"slices"
 
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// Rows reads the table again and calls f with each row and its answers, up to the first rows rows that have a question; 0: all.
-func (j *Job) Rows(rows int, f func(source *tablefile.Source, row tablefile.Row, answers []columns.Answer) error) error {
-	source, err := j.open()
-	if err != nil {
-		return err
-	}
-	return errors.Join(j.rows(source, rows, func(row tablefile.Row, answers []columns.Answer) error { return f(source, row, answers) }), source.Close())
+// answeredRow is what is kept of a row of the server.
+type answeredRow struct {
+	Number  int // from 1
+	Answers []columns.Answer
 }
 
-func (j *Job) rows(source *tablefile.Source, rows int, f func(row tablefile.Row, answers []columns.Answer) error) error {
-	return j.Walk(source, rows, func(row tablefile.Row, questions []string) (err error) {
-		answers := make([]columns.Answer, len(questions))
-		for i, q := range questions {
-			if answers[i], err = j.answer(i, q); err != nil {
-				return err
+// download stores the answers of a batch that has ended, and counts its cells. If the job has a
+// newer run, it returns the id of that run instead.
+func (j *Job) download(ctx context.Context, id string, c *Count) (newer string, err error) {
+	if err := j.answers.reset(); err != nil {
+		return "", err
+	}
+	out := gob.NewEncoder(j.answers)
+	for page := (&client.RowPage{HasMore: true}); page.HasMore; {
+		if page, err = j.Client.Rows(ctx, id, page.Last, batch.RowsMax); err != nil {
+			return "", err
+		}
+		if page.Batch != id {
+			return page.Batch, nil
+		}
+		if page.Last == 0 {
+			return "", fault.New(fault.Conflict, "table.ask", id, "the job ended before the server had read the table").
+				WithRemedy("run the command again")
+		}
+		for _, row := range page.Rows {
+			if err := out.Encode(answeredRow{int(row.Number), j.count(row, c)}); err != nil {
+				return "", err
 			}
 		}
-		return f(row, answers)
-	})
+	}
+	c.Same = max(0, c.Cells-c.Questions-c.Reused)
+	return "", nil
 }
 
-// answer returns what a question brought.
-func (j *Job) answer(ask int, question string) (a columns.Answer, err error) {
-	if question == "" {
-		return a, nil
-	}
-	k, _, err := j.key(j.Spec(ask, question))
-	if err != nil {
-		return a, err
-	}
-	failed := false
-	if a.Failure, failed, err = j.Store.failure(k); failed || err != nil {
-		return a, err
-	}
-	if j.warned {
-		if a.Text, a.Warning, err = j.Store.warned(k); a.Warning != "" || err != nil {
-			a.Answered = true
-			return a, err
+// count adds the cells of a row to c, and returns their answers.
+func (j *Job) count(row client.Row, c *Count) []columns.Answer {
+	answers, failedBefore := make([]columns.Answer, len(row.Answers)), c.FailedCells
+	for i, cell := range row.Answers {
+		switch {
+		case cell.State == batch.StateSkipped:
+			continue
+		case len(cell.Values) == 0:
+			answers[i].Failure = cmp.Or(cell.Error, "the batch ended before it was asked")
+			c.FailedCells++
+		default:
+			answers[i] = columns.Answer{Text: cmp.Or(cell.Text, cell.Values[0]), Answered: true, Warning: cell.Warning}
+			c.Wide = c.Wide || slices.ContainsFunc(cell.Values, columns.Wide)
+		}
+		if c.Cells++; answers[i].Warning != "" {
+			c.Warned++
+			j.Warn(cell.Warning)
 		}
 	}
-	if a.Text, a.Answered, err = j.Store.answer(k); err == nil && !a.Answered {
-		a.Failure = "the batch ended before it was asked"
+	if c.FailedCells > failedBefore {
+		c.FailedRows++
 	}
-	return a, err
+	return answers
 }
 
 // Write writes the table with the answers.
-func (j *Job) Write(w io.Writer, format string, names []string, notes columns.Notes, o tablefile.WriterOptions) error {
-	source, err := j.open()
+func (j *Job) Write(w io.Writer, format string, notes columns.Notes, o tablefile.WriterOptions) error {
+	source, err := tablefile.Open(j.Path, j.Options())
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	defer j.tell(source)
-	out, err := j.NewWriter(w, format, source, names, notes, o)
+	defer func() { j.note(source.Notes...) }()
+	out, err := j.Questions.NewWriter(w, format, source, j.cells.names, notes, o)
 	if err != nil {
 		return err
 	}
-	// The user may have edited the table while the questions were asked. An answer would then take
-	// the place of a new column, or a new row would have no answer and no reason.
-	changed := fault.New(fault.Conflict, "table.write", j.Name, "the table was changed while its questions were asked").
-		WithRemedy("run the command again; the answers are kept")
-	checked := 0 // columns
-	err = j.rows(source, 0, func(row tablefile.Row, answers []columns.Answer) error {
-		now := source.Columns()
-		if len(now) > len(names) || !slices.Equal(now[checked:], names[checked:len(now)]) ||
-			!notes.Errors && slices.ContainsFunc(answers, func(a columns.Answer) bool { return a.Failure != "" }) {
-			return changed
+	unasked := make([]columns.Answer, len(j.Questions.Asks))
+	err = j.join(source, func(_ int, row tablefile.Row, answers []columns.Answer) error {
+		if answers == nil {
+			answers = unasked
 		}
-		checked = len(now)
 		return out.Write(row, answers)
 	})
-	if err == nil && len(source.Columns()) != len(names) {
-		err = changed
-	}
 	return errors.Join(err, out.Close())
+}
+
+// Sample calls f with each row that was asked about.
+func (j *Job) Sample(f func(number int, row tablefile.Row, answers []columns.Answer)) error {
+	source, err := tablefile.Open(j.Path, j.Options())
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return j.join(source, func(number int, row tablefile.Row, answers []columns.Answer) error {
+		if answers != nil {
+			f(number, row, answers)
+		}
+		return nil
+	})
+}
+
+// Columns returns the names of the columns of the table.
+func (j *Job) Columns() []string { return j.cells.names }
+
+// join calls f with each row and its answers, which are nil if the job has left the row out. The
+// user may have edited the table meanwhile, so each row must equal the one that was uploaded.
+func (j *Job) join(source *tablefile.Source, f func(number int, row tablefile.Row, answers []columns.Answer) error) error {
+	uploaded, errCells := j.cells.reader()
+	stored, errAnswers := j.answers.reader()
+	if err := errors.Join(errCells, errAnswers); err != nil {
+		return err
+	}
+	changed := fault.New(fault.Conflict, "table.write", j.Name, "the table was changed while its questions were asked").
+		WithRemedy("run the command again; the answers are kept")
+	var encoder rowEncoder
+	var next answeredRow
+	for number, in := 1, gob.NewDecoder(stored); ; number++ {
+		row, err := source.Next()
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		line, errLine := uploaded.ReadBytes('\n')
+		switch {
+		case errLine != nil && !errors.Is(errLine, io.EOF):
+			return errLine
+		case err != nil && len(line) == 0 && slices.Equal(source.Columns(), j.cells.names):
+			return nil
+		case err != nil || !bytes.Equal(line, encoder.encode(source.Columns(), row.Cells)):
+			return changed
+		}
+		if next.Number < number {
+			next = answeredRow{}
+			if err := in.Decode(&next); errors.Is(err, io.EOF) {
+				next.Number = j.cells.rows + 1
+			} else if err != nil {
+				return err
+			}
+		}
+		var answers []columns.Answer
+		if next.Number == number {
+			answers = next.Answers
+		}
+		if err := f(number, row, answers); err != nil {
+			return err
+		}
+	}
 }
