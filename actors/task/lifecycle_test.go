@@ -41,7 +41,7 @@ func at(e Event, now time.Time) Fact {
 		f.Spec, f.Model = &Spec{Prompt: "p", CallbackURL: "http://localhost/cb"}, "m"
 	case Claimed:
 		f.Attempt, f.Epoch, f.Until = 1, 7, now.Add(time.Minute)
-	case StepDone, Answered:
+	case StepDone, Answered, Supplied:
 		f.Attempt, f.Answer = 1, &Answer{Text: "a"}
 	case AttemptFailed, LeaseLost, CallbackLost:
 		f.Attempt, f.Error, f.Until = 1, &Failure{Kind: "timeout"}, now.Add(time.Second)
