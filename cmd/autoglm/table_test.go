@@ -94,6 +94,8 @@ func TestTable(t *testing.T) {
 	out, told = x.must(in, "--ask", "x=Hi {Name}", "--sample", "2")
 	require.Regexp(t, `^NAME +X\n(\S+ +Hi \S+\n){2}$`, out)
 	require.Contains(t, told, "the whole table: 3 rows, 1 more questions")
+	out, _ = x.must(x.file("empty.csv", "Name;City\nAnna;\n"), "--ask", "x=In {City}", "--sample", "2")
+	require.Equal(t, "CITY  X\n", out, "no row has a question")
 
 	out, told, err := x.run(t.Context(), "Name\tN\na\t1\n", "-", "--ask", "Name=Mr {Name}")
 	require.NoError(t, err)

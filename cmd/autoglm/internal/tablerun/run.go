@@ -2,7 +2,6 @@ package tablerun
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -64,6 +63,8 @@ type Count struct {
 
 	Format string // of the table
 	Wide   bool   // The table or an answer has characters beyond ASCII.
+
+	planned bool // The server has read the table.
 }
 
 // Run uploads the table, waits for the end of its job, and downloads the answers.
@@ -177,7 +178,7 @@ func countOf(b *client.Batch) Count {
 		return c
 	}
 	job, plan := b.Job, b.Job.Plan
-	c.Job, c.Reused = cmp.Or(job.ID, b.ID), int(plan.Reused)
+	c.Job, c.Reused, c.planned = job.ID, int(plan.Reused), true
 	c.Lines, c.Ended = int(plan.New), int(b.Counts.Completed+b.Counts.Failed)
 	c.Questions = int(plan.New + plan.Refused - job.Supplied)
 	c.Answered = int(b.Counts.Completed - job.Supplied - job.Incomplete)

@@ -36,7 +36,7 @@ func (j *Job) download(ctx context.Context, id string, c *Count) (newer string, 
 		if page.Batch != id {
 			return page.Batch, nil
 		}
-		if page.Last == 0 {
+		if !c.planned {
 			return "", fault.New(fault.Conflict, "table.ask", id, "the job ended before the server had read the table").
 				WithRemedy("run the command again")
 		}
