@@ -69,6 +69,9 @@ func (b *Batches) Correct(ctx context.Context, id string, corrections []Correcti
 	if err == nil {
 		err = b.storeCorrections(ctx, cache, cells)
 	}
+	if err == nil && slices.ContainsFunc(corrections, func(c Correction) bool { return c.AskAgain }) {
+		err = b.forgetAnswers(ctx, id, x.s.Header, cells)
+	}
 	if err == nil && start { // A run that another request starts from now on sees these corrections.
 		newest, err = b.Newest(ctx, id)
 	}
@@ -210,6 +213,27 @@ func (b *Batches) storeCorrections(ctx context.Context, cache *jobCache, cells [
 		}
 	}
 	return cache.Update(ctx, ids, func(i int, _ *answercache.Entry) *answercache.Entry { return entries[i] })
+}
+
+// forgetAnswers deletes the answers that the next run would find for cells that are asked again.
+// That run uses the examples as they are now, which are part of the id of an answer.
+func (b *Batches) forgetAnswers(ctx context.Context, id string, h *Header, cells []*correctedCell) error {
+	next := &Header{Table: h.Table, Job: &Job{ID: h.Job.ID}}
+	q, err := next.questions()
+	if err != nil {
+		return err
+	}
+	cache, err := b.o.openCache(ctx, tenant.Of(id), next, q)
+	if err != nil {
+		return err
+	}
+	var ids []string
+	for _, c := range cells {
+		if c.values == nil {
+			ids = append(ids, cache.answerID(c.ask, cache.model(c.ask), c.prompt))
+		}
+	}
+	return cache.Update(ctx, ids, func(int, *answercache.Entry) *answercache.Entry { return nil })
 }
 
 // text returns the corrected answer.

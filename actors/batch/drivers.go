@@ -147,6 +147,11 @@ func (d *worker) run(ctx context.Context) error {
 		}
 		switch s.Phase {
 		case Expanding:
+			if s.Header.Job != nil && d.Now().Before(s.ExpiresAt) {
+				if ended, err := d.awaitEarlierRuns(ctx, s.Header); !ended {
+					return err
+				}
+			}
 			err = d.expand(ctx, s)
 		case Validating:
 			err = d.validate(ctx, s)

@@ -48,7 +48,7 @@ var (
 func (d *worker) store(ctx context.Context, s State) (Fact, error) {
 	h, write := *s.Header, d.storeCells
 	if h.Job != nil {
-		if err := errors.Join(d.awaitEarlierRun(ctx, &h), d.dropPlans(ctx, d.ID, s.Expansions-1)); err != nil {
+		if err := d.dropPlans(ctx, d.ID, s.Expansions-1); err != nil {
 			return Fact{}, err
 		}
 		write = func(ctx context.Context, p *planner, h *Header) error { return d.storePlan(ctx, p, h, s.Expansions) }

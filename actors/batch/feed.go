@@ -299,9 +299,10 @@ func (d *worker) create(ctx context.Context, chunk []*task.Submit) error {
 
 // mine returns nil when the task that has a line's id is the line's, though not with the same words: the priority of the batch was
 // changed between a crash and now, say.
+// The model may differ, too: a dependent line has one only if it is asked.
 func (d *worker) mine(ctx context.Context, m *task.Submit, conflict error) error {
 	r, seq, err := d.Tasks.Load(cluster.Reader{Context: ctx, Router: d.Router}, tenant.Beside(d.ID, m.Spec.ID))
-	if err == nil && (seq == 0 || r.Line == nil || *r.Line != *m.Line) {
+	if err == nil && (seq == 0 || r.Line == nil || r.Line.Batch != m.Line.Batch || r.Line.Number != m.Line.Number) {
 		err = conflict
 	}
 	return err

@@ -144,26 +144,40 @@ func (b *Batches) nextRun(ctx context.Context, last Item, request string, again 
 	return Item{id, s}, err
 }
 
-// awaitEarlierRun returns when the previous run has ended, so that its answers are in the cache.
-func (d *worker) awaitEarlierRun(ctx context.Context, h *Header) error {
-	for wait := lookMin; h.RetryOf != ""; wait = min(2*wait, lookMax) {
-		s, err := d.load(ctx, h.RetryOf)
-		if fault.KindOf(err) == fault.NotFound || err == nil && s.Phase.Final() {
-			return nil
+// earlierRunWait is how long a run keeps its driver while it waits for an earlier run, which may
+// need that driver to end. The timer of the batch starts the next wait.
+const earlierRunWait = 3 * time.Second
+
+// awaitEarlierRuns reports whether the earlier runs of a job have ended, so that their answers are
+// in the cache.
+func (d *worker) awaitEarlierRuns(ctx context.Context, h *Header) (ended bool, err error) {
+	for began := time.Now(); ; d.Wait(ctx, lookMin) {
+		if ended, err = d.cancelEarlierRuns(ctx, h); ended || err != nil || time.Since(began) >= earlierRunWait {
+			return ended, err
 		}
-		if err == nil && s.Phase != Cancelling {
-			_, err = d.Router.Ask(ctx, Key(h.RetryOf), Cancel{})
-		}
-		if err != nil && fault.KindOf(err) != fault.Conflict { // A batch that is ending refuses.
-			return err
-		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if ctx.Err() != nil {
+			return false, context.Cause(ctx)
 		}
 	}
-	return nil
+}
+
+// cancelEarlierRuns reports whether all of them had ended already. A run that has a plan has waited
+// for those before it.
+func (d *worker) cancelEarlierRuns(ctx context.Context, h *Header) (ended bool, err error) {
+	for ended = true; h.RetryOf != "" && h.plan() == nil; {
+		s, err := d.load(ctx, h.RetryOf)
+		if fault.KindOf(err) == fault.NotFound {
+			break
+		}
+		if err == nil && !s.Phase.Final() && s.Phase != Cancelling {
+			_, err = d.Router.Ask(ctx, Key(h.RetryOf), Cancel{})
+		}
+		if err != nil && fault.KindOf(err) != fault.Conflict || s.Header == nil { // A batch that is ending refuses.
+			return false, err
+		}
+		ended, h = ended && s.Phase.Final(), s.Header
+	}
+	return ended, nil
 }
 
 // planKeys returns the keys of the files of an expansion. Each expansion of a job has its own,

@@ -176,7 +176,7 @@ func (c *jobCache) keep(ctx context.Context, lines []task.Record) error {
 
 func (c *jobCache) entryOf(r *task.Record) *answercache.Entry {
 	tokens := r.Tokens()
-	e := &answercache.Entry{Text: r.Text(), Job: c.job, PromptTokens: tokens.Prompt, OutputTokens: tokens.Output, Cost: r.Cost()}
+	e := &answercache.Entry{Text: r.Text(), Job: c.job, PromptTokens: tokens.Prompt, OutputTokens: tokens.Output}
 	for _, a := range r.Answers {
 		e.Seconds += a.EndedAt.Sub(a.StartedAt).Seconds()
 		if a.Identity != "" && !slices.Contains(e.Identities, a.Identity) {

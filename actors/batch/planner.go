@@ -13,6 +13,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/format/textio"
+	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -100,13 +101,12 @@ func cellBytes(cells []string) (size int) {
 	return size
 }
 
-// begin makes the prompts of the questions that need only the table.
+// begin makes the prompts of the questions that need no other answer.
 func (t *boundTable) begin(number uint64, row tablefile.Row) *plannedRow {
 	r := &plannedRow{number: number, cells: row.Cells, answers: make([]plannedCell, len(t.q.Asks))}
 	for _, ask := range t.graph.Order {
-		if r.answers[ask].line = -1; !t.graph.Dependent(ask) {
-			t.resolve(r, ask)
-		}
+		r.answers[ask].line = -1
+		t.resolve(r, ask)
 	}
 	return r
 }
@@ -154,7 +154,7 @@ func (p *planner) finish(ctx context.Context, rows []*plannedRow) error {
 	size := 0
 	for _, ask := range p.graph.Order {
 		for _, r := range rows {
-			if before := r.used; p.graph.Dependent(ask) {
+			if before := r.used; r.answers[ask].waits {
 				p.resolve(r, ask)
 				if size += r.used - before; size > planBytes && r.answers[ask].prompt != "" { // The feeder makes it again.
 					r.answers[ask].prompt, r.answers[ask].waits = "", true
@@ -212,6 +212,10 @@ func (p *planner) lookup(ctx context.Context, rows []*plannedRow, ask int) error
 // number counts a cell, and gives it a line if it has no answer.
 func (p *planner) number(r *plannedRow, ask int) error {
 	c := &r.answers[ask]
+	request, err := p.checkedRequest(r, ask)
+	if err != nil {
+		return err
+	}
 	if !c.known.Skipped {
 		p.counts.Cells++
 	}
@@ -223,10 +227,6 @@ func (p *planner) number(r *plannedRow, ask int) error {
 	}
 	if !c.open() {
 		return nil
-	}
-	request, err := p.request(r, ask)
-	if err != nil {
-		return err
 	}
 	sum := sha256.Sum256(request)
 	line, known, err := p.seen.number([16]byte(sum[:16]), p.counts.New)
@@ -240,7 +240,22 @@ func (p *planner) number(r *plannedRow, ask int) error {
 		return err
 	}
 	return p.line(ask, c.prompt, fmt.Appendf(nil, `{"custom_id":%s,"method":"POST","url":%q,%s}`+"\n",
-		textio.Escape(id), EndpointTasks, textio.Escape(request)))
+		textio.Escape(id), EndpointTasks, request))
+}
+
+// checkedRequest returns the request of an open cell. In a job, a cell fails if its request does
+// not fit into a line. The lines of other batches are validated later.
+func (p *planner) checkedRequest(r *plannedRow, ask int) ([]byte, error) {
+	c := &r.answers[ask]
+	if !c.open() {
+		return nil, nil
+	}
+	request, err := p.request(r, ask)
+	if request = textio.Escape(request); p.cache != nil && len(request) > task.RequestMax {
+		c.prompt, c.waits = "", false
+		c.known.Failure = fmt.Sprintf("the question has %d bytes as JSON; the limit is %d", len(request), task.RequestMax)
+	}
+	return request, err
 }
 
 // customID names the first cell that has a question. jobCache.keep reads it.

@@ -139,6 +139,7 @@ type pager struct {
 
 	chunk          []*plannedRow // whose answers are not read yet
 	size, searched int
+	added          int // bytes of the rows in the page; size also has those of the chunk
 }
 
 func (p *pager) fill() (err error) {
@@ -201,7 +202,7 @@ func (p *pager) flush() error {
 		return err
 	}
 	for i, r := range p.chunk {
-		if len(p.page.Rows) == p.query.Limit {
+		if len(p.page.Rows) == p.query.Limit || p.added >= pageBytes {
 			p.page.Last, p.page.HasMore, p.chunk = p.chunk[i-1].number, true, nil
 			return nil
 		}
@@ -213,8 +214,9 @@ func (p *pager) flush() error {
 			p.size -= cellBytes(r.cells)
 			continue
 		}
+		p.added += cellBytes(r.cells)
 		for _, a := range answers[i] {
-			p.size += len(a.Text)
+			p.size, p.added = p.size+len(a.Text), p.added+len(a.Text)
 		}
 		p.page.Rows = append(p.page.Rows, row)
 	}

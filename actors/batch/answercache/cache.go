@@ -44,7 +44,6 @@ type Entry struct {
 	PromptTokens int     `json:"in,omitempty"`
 	OutputTokens int     `json:"out,omitempty"`
 	Seconds      float64 `json:"seconds,omitempty"`
-	Cost         float64 `json:"cost,omitempty"`
 }
 
 // stored is the newest row of a journal.

@@ -175,17 +175,13 @@ func parseTemplate(question string) (t template, err error) {
 	return t, err
 }
 
-// bind finds the columns. name is the first one that is missing.
-func (t *template) bind(columns *tablefile.Index) (name string, missing bool) {
+// bind finds the columns that were missing so far.
+func (t *template) bind(columns *tablefile.Index) {
 	for i, n := range t.Names {
-		if t.places[i] >= 0 {
-			continue
-		}
-		if t.places[i] = columns.Find(n); t.places[i] < 0 && !missing {
-			name, missing = n, true
+		if t.places[i] < 0 {
+			t.places[i] = columns.Find(n)
 		}
 	}
-	return name, missing
 }
 
 // namesShown bounds the columns that an error lists.

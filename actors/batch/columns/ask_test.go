@@ -26,8 +26,8 @@ func TestQuestions(t *testing.T) {
 	} {
 		q, err := parseTemplate(question)
 		require.NoError(t, err, question)
-		_, missing := q.bind(&index)
-		require.False(t, missing, question)
+		q.bind(&index)
+		require.NotContains(t, q.places, -1, question)
 		require.Equal(t, want, q.fill(cells, rowQuestionsMax), question)
 	}
 	for _, question := range []string{"{Name", "Name}", "a {"} {
@@ -37,9 +37,8 @@ func TestQuestions(t *testing.T) {
 	}
 	q, err := parseTemplate("{Nme}")
 	require.NoError(t, err)
-	name, missing := q.bind(&index)
-	require.True(t, missing)
-	require.Equal(t, "Nme", name)
+	q.bind(&index)
+	require.Equal(t, []int{-1}, q.places)
 	require.Equal(t, "did you mean {Name}?", fault.RemedyOf(unknown("Nme", columns, "")))
 }
 

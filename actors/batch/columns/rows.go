@@ -135,36 +135,15 @@ func (q *Questions) Validate(spec *task.Spec) error {
 	return spec.Validate()
 }
 
-// binder finds the columns of all questions in a table whose rows may add columns.
-type binder struct {
-	templates []template
-	index     tablefile.Index
-	columns   int    // at the last call of bind; -1 before the first
-	ask       int    // the first question that names a missing column; -1: none
-	name      string // of that column
-}
-
-func (b *binder) bind(columns []string) {
-	if len(columns) == b.columns || b.columns >= 0 && b.ask < 0 {
-		return
-	}
-	b.index.Extend(columns)
-	b.columns, b.ask = len(columns), -1
-	for i := range b.templates {
-		if name, missing := b.templates[i].bind(&b.index); missing && b.ask < 0 {
-			b.ask, b.name = i, name
-		}
-	}
-}
-
 // Walk calls f with each row and a question for each Ask, "" where nothing is asked. It ends after the first rows rows that have a question; 0: after all.
+// Bind has checked the names, so a column that is missing comes in a later row.
 func (q *Questions) Walk(source *tablefile.Source, rows int, f func(row tablefile.Row, questions []string) error) error {
 	templates, err := q.templates()
 	if err != nil {
 		return err
 	}
-	b, empty := binder{templates: templates, columns: -1}, true
-	for with := 0; rows == 0 || with < rows; {
+	var index tablefile.Index
+	for with, width := 0, 0; rows == 0 || with < rows; {
 		row, err := source.Next()
 		if errors.Is(err, io.EOF) {
 			break
@@ -172,9 +151,12 @@ func (q *Questions) Walk(source *tablefile.Source, rows int, f func(row tablefil
 		if err != nil {
 			return err
 		}
-		empty = false
-		if b.bind(source.Columns()); b.ask >= 0 && !source.IsJSON() { // In JSON a later row may have the column.
-			break
+		if names := source.Columns(); len(names) > width {
+			index.Extend(names)
+			width = len(names)
+			for i := range templates {
+				templates[i].bind(&index)
+			}
 		}
 		questions, left := make([]string, len(templates)), rowQuestionsMax
 		for i := range templates {
@@ -188,10 +170,7 @@ func (q *Questions) Walk(source *tablefile.Source, rows int, f func(row tablefil
 			with++
 		}
 	}
-	if b.bind(source.Columns()); b.ask < 0 || empty && source.IsJSON() {
-		return nil
-	}
-	return q.Named(b.ask, unknown(b.name, source.Columns(), source.Hint))
+	return nil
 }
 
 // Answer is what came of a question. The zero value is that of one that was not asked, or has no answer yet.
