@@ -131,12 +131,9 @@ func schemaOf(values string) map[string]any {
 
 // ReadSchema returns the columns of a JSON schema of an object, in its order.
 func ReadSchema(schema []byte) ([]tablefile.Added, error) {
-	var s struct {
-		Properties json.RawMessage `json:"properties"`
-	}
 	var added []tablefile.Added
-	err := json.Unmarshal(schema, &s)
-	for name, value := range textio.Members(s.Properties) {
+	properties, err := topProperties(schema)
+	for name, value := range textio.Members(properties) {
 		var p struct {
 			Type any `json:"type"`
 		}
