@@ -240,6 +240,18 @@ func TestTypedColumnsWithAConditionAndACorrection(t *testing.T) {
 	require.Equal(t, []string{"Reply to billing 5"}, p.correct(id, batch.Correction{Row: 2, Column: "topic", Value: new("billing")}))
 }
 
+func TestAnAnswerWithAFormatFillsOneColumn(t *testing.T) {
+	p := newPlant(t, 100)
+	p.letGo()
+	question := batch.Question{Question: "{a}", Column: "list"}
+	question.Format = []byte(`{"type":"json_schema","json_schema":{"name":"list","schema":{"type":"array"}}}`)
+	id, _ := p.runJob("a\n[1]\n", &batch.Table{Questions: []batch.Question{question}})
+	require.Equal(t, []string{"[1]"}, p.rows(id, batch.RowQuery{Limit: 1}).Rows[0].Answers[0].Values)
+	question.Column, question.Columns = "", "b: integer"
+	h := batch.Header{InputFile: "file", Table: &batch.Table{Questions: []batch.Question{question}}}
+	require.ErrorContains(t, h.Validate(), "is set together with columns or schema")
+}
+
 func TestARetryContinuesTheJob(t *testing.T) {
 	p := newPlant(t, 100)
 	p.letGo()

@@ -47,6 +47,8 @@ type Question struct {
 	System string     `json:"system,omitempty" required:"false" doc:"Instead of that of the table."`
 	Steps  task.Steps `json:"steps,omitempty" required:"false" doc:"Steps after the question, as in a task. The last answer fills the columns."`
 	columns.Parameters
+
+	Format json.RawMessage `json:"response_format,omitempty" required:"false" doc:"As in a task. The whole answer fills column."`
 }
 
 // Limits of a Table.
@@ -66,7 +68,7 @@ func (t *Table) text() string {
 // needsJob reports whether the table has a field that only jobs know.
 func (t *Table) needsJob() bool {
 	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || slices.ContainsFunc(t.Questions, func(q Question) bool {
-		return q.When != "" || q.Model != "" || q.System != "" || len(q.Steps) > 0 || !q.Empty()
+		return q.When != "" || q.Model != "" || q.System != "" || len(q.Steps) > 0 || !q.Empty() || q.Format != nil
 	})
 }
 
@@ -128,7 +130,9 @@ func (t *Table) questions() (*columns.Questions, error) {
 		case ways != 1:
 			err = bad(at(i, "column"), "is missing, or there are several of column, columns and schema").WithRemedy("use one of them: it names the columns that the answer fills")
 		case x.Column != "":
-			a.Columns = []tablefile.Added{{Name: x.Column}}
+			a.Columns, a.Format = []tablefile.Added{{Name: x.Column}}, x.Format
+		case x.Format != nil:
+			err = bad(at(i, "response_format"), "is set together with columns or schema").WithRemedy("use it only with column")
 		case x.Columns != "":
 			a.Columns, a.Schema, err = columns.ParseColumns(x.Columns)
 		default:

@@ -37,6 +37,8 @@ type Ask struct {
 	Steps    task.Steps // follow the question; the last answer fills the columns
 	Examples []Example  // precede the question
 	Parameters
+
+	Format json.RawMessage // response_format of an answer that fills one column as it is
 }
 
 // Example is a question with the answer that a person wrote.

@@ -78,6 +78,8 @@ func (q *Questions) Spec(ask int, question string) *task.Spec {
 	if a.Schema != nil {
 		format := json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(a.Schema) + `}}`)
 		setFormat(s, format)
+	} else if a.Format != nil {
+		setFormat(s, a.Format)
 	}
 	if len(a.Examples) == 0 {
 		return s
