@@ -112,11 +112,11 @@ $(NPM)/node_modules/.installed: $(NPM)/package.json $(NPM)/package-lock.json $(N
 	@echo "npm: installing what $(NPM)/package-lock.json names"
 	@cd $(NPM) && npm ci --silent && touch node_modules/.installed
 
-# The Python libraries of OpenAI and Z.ai, for their test. Without them that test is skipped, or fails in CI.
-python-sdks: ## packages for tests: the Python libraries of OpenAI and Z.ai
+# Python libraries for tests. Without them those tests are skipped, or fail in CI.
+python-sdks: ## packages for tests: the Python libraries of OpenAI and Z.ai, pandas, polars and pyarrow
 	@if python3 -c 'import sys, ensurepip; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
 		then $(MAKE) -s --no-print-directory bin/python-sdks/.installed; \
-		else echo "Python 3.11 with venv is not installed: the Python libraries of OpenAI and Z.ai will not be tested"; fi
+		else echo "Python 3.11 with venv is not installed: OpenAI, Z.ai, polars and pyarrow will not be tested from Python"; fi
 
 bin/python-sdks/.installed: cmd/autoglm/testdata/sdks/requirements.txt
 	@echo "pip: installing what $< names"

@@ -21,6 +21,32 @@ func TestPython(t *testing.T) {
 		"unittest", "tests.test_answers")
 }
 
+// TestPythonLibraries runs the tests of the Python package with current versions of pandas, polars,
+// pyarrow and Pydantic.
+func TestPythonLibraries(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts Python")
+	}
+	t.Parallel()
+	python := pinnedPython(t)
+	out, err := exec.CommandContext(t.Context(), python, "-c", "import polars, pyarrow").CombinedOutput()
+	require.NoError(t, err, "their tests would be skipped: %s", out)
+	runPython(t, python, "AUTOGLM_SERVER=http://"+newTables(t).node.HTTPAddr(), "unittest", "tests.test_frames", "tests.test_client")
+}
+
+// pinnedPython returns the Python of make python-sdks. A missing one skips the test, and fails it
+// in CI.
+func pinnedPython(t *testing.T) string {
+	environment, err := filepath.Abs("../../bin/python-sdks")
+	require.NoError(t, err)
+	if _, err := os.Stat(environment + "/.installed"); err != nil {
+		const missing = "the Python libraries are not installed: run make python-sdks"
+		require.Empty(t, os.Getenv("CI"), missing)
+		t.Skip(missing)
+	}
+	return environment + "/bin/python"
+}
+
 // TestPythonStyle checks the Python package and the script of make peers with flake8 and mypy.
 func TestPythonStyle(t *testing.T) {
 	if testing.Short() {

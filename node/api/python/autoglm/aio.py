@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
-import os
 import threading
 from typing import Any, Callable, Iterable, Mapping, TypeVar, overload
 
-from .client import Client, Errors, FrameT
+from .client import Client, Errors, FrameT, Path, Recipe
 from .rows import Answers
 
 T = TypeVar("T")
@@ -19,8 +18,8 @@ CALLS_MAX = 64  # calls at once; more wait
 class AsyncClient:
     """Client with the same arguments and methods as Client, for asyncio. A call that is cancelled stops waiting."""
 
-    def __init__(self, url: str | None = None, api_key: str | None = None, *, ca_file: str | None = None,
-                 answers: str | os.PathLike[str] | None = None) -> None:
+    def __init__(self, url: str | None = None, api_key: str | None = None, *, ca_file: Path | None = None,
+                 answers: Path | None = None) -> None:
         self._client = Client(url, api_key, ca_file=ca_file, answers=answers)
         self._loop: asyncio.AbstractEventLoop | None = None  # of _slots
         self._slots = asyncio.Semaphore(CALLS_MAX)
@@ -67,6 +66,13 @@ class AsyncClient:
         return await self._run(Client.ask, prompt, model, system, schema, **options)
 
     @overload
+    async def map(self, data: Path, question: str, *,  # type: ignore  # A str is a path, not a list of texts.
+                  column: str | None = ..., schema: Any = ..., model: str | None = ...,
+                  system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+                  max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+                  params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
+
+    @overload
     async def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ...,
                   model: str | None = ..., system: str | None = ..., fresh: bool = ..., progress: bool = ...,
                   errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
@@ -100,3 +106,15 @@ class AsyncClient:
     async def map(self, data: Any, question: str, **options: Any) -> Any:
         """See Client.map."""
         return await self._run(Client.map, data, question, **options)
+
+    @overload
+    async def run(self, data: FrameT, recipe: Recipe, *, fresh: bool = ..., progress: bool = ...,
+                  errors: Errors = ..., **fields: Any) -> FrameT: ...
+
+    @overload
+    async def run(self, data: Path | Iterable[Mapping[str, Any]], recipe: Recipe, *, fresh: bool = ...,
+                  progress: bool = ..., errors: Errors = ..., **fields: Any) -> Answers[dict[str, Any]]: ...
+
+    async def run(self, data: Any, recipe: Recipe, **options: Any) -> Any:
+        """See Client.run."""
+        return await self._run(Client.run, data, recipe, **options)

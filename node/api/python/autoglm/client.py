@@ -1,31 +1,36 @@
-"""The client: a map over data, and single tasks."""
+"""The client: questions about data, and single tasks."""
 
 from __future__ import annotations
 
 import copy
-import hashlib
 import json
 import os
 import pathlib
+import tempfile
 import threading
+import urllib.parse
 import uuid
 import warnings
-from typing import Any, Iterable, Literal, Mapping, Sequence, TypeVar, overload
+from typing import IO, Any, Iterable, Literal, Mapping, Sequence, TypeVar, overload
 
-from .batch import Run
+from .cells import write_table
 from .errors import AnswerWarning, InvalidError, QuestionsError, TaskError
+from .job import MEMORY_MAX, Job
 from .nodes import from_environment
-from .question import Question
+from .outcome import Outcome
 from .result import incomplete, summarise
-from .rows import ERRORS, WARNINGS, Answers, Frame, Texts, read
+from .rows import Answers, Frame, Rows, Texts, read
 from .schema import Schema, schema_of
-from .store import Key, Store, default_path
+from .store import Store, default_path
 
 T = TypeVar("T")
 FrameT = TypeVar("FrameT", bound=Frame)
 Errors = Literal["keep", "raise"]
+Path = str | os.PathLike[str]
+Recipe = str | Mapping[str, Any] | Sequence[Mapping[str, Any]]
 
 POLL = 10  # seconds that a node may wait for the end of a task
+FILE_FIELDS = ("sheet", "header_row", "no_header", "encoding")  # of a recipe; they apply only to a file
 
 
 class Client:
@@ -35,13 +40,14 @@ class Client:
         Default: the environment variable AUTOGLM_SERVER, or http://127.0.0.1:8080.
     api_key: default: AUTOGLM_API_KEY, or the key in the file AUTOGLM_API_KEY_FILE.
     ca_file: certificate authority for https, like ca.crt from autoglm init. Default: AUTOGLM_CA_FILE.
-    answers: file that keeps answers for later runs. Default: autoglm/python.db in the cache directory of the user.
+    answers: file that names a separate set of answers on the server. Default: the answers of the whole tenant.
     """
 
-    def __init__(self, url: str | None = None, api_key: str | None = None, *, ca_file: str | None = None,
-                 answers: str | os.PathLike[str] | None = None) -> None:
+    def __init__(self, url: str | None = None, api_key: str | None = None, *, ca_file: Path | None = None,
+                 answers: Path | None = None) -> None:
         self._nodes = from_environment(url, api_key, ca_file)
-        self._answers = pathlib.Path(answers) if answers else default_path()
+        self._answers = pathlib.Path(os.path.expanduser(answers)) if answers else default_path()
+        self._separate = bool(answers)
 
     def until(self, stop: threading.Event) -> Client:
         """Returns the same client, whose calls end with an exception soon after stop is set."""
@@ -91,9 +97,16 @@ class Client:
         if form is None:
             return answer
         try:
-            return form.parse(answer)[1]
+            return form.parse(answer)
         except (TypeError, ValueError) as e:
             raise TaskError(f"the answer does not fit the schema: {e}", kind="malformed", key=task["task_id"]) from e
+
+    @overload
+    def map(self, data: Path, question: str, *,  # type: ignore  # A str is a path, not a list of texts.
+            column: str | None = ..., schema: Any = ..., model: str | None = ...,
+            system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+            max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
+            params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
 
     @overload
     def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ..., model: str | None = ...,
@@ -131,7 +144,8 @@ class Client:
             params: Mapping[str, Any] | None = None) -> Any:
         """Asks a question about each row of data, and returns the data with the answers.
 
-        data: a DataFrame or a list of dicts, which get new columns, or a list of texts, for which a list is returned.
+        data: a table of pandas, polars or pyarrow, or a list of dicts, which get new columns; the path of a table file,
+            for which a list of dicts is returned; or a list of texts, for which a list of answers is returned.
         question: {Name} stands for the cell in that column; for texts, {} or the end of the question for the text.
         column: name of the new column.
         schema: dataclass, Pydantic model or JSON schema of the answer. It fills a column for each property.
@@ -148,58 +162,100 @@ class Client:
         Warnings about answers are in the column warnings, or in the attribute warnings of a list of answers. They are
         also issued as AnswerWarning.
         """
-        if errors not in ("keep", "raise"):
-            raise InvalidError(f"errors is {errors!r}", 'use "keep" or "raise"')
         form = None if schema is None else schema_of(schema)
         fields = _fields(model, system, form, max_tokens, temperature, reasoning_effort, params)
         rows = read(data)
-        if isinstance(rows, Texts) and not rows.items:  # or an empty list of dicts
+        table = {name: value for name, value in fields.items() if name != "response_format"}
+        table.update(questions=[_question(question, column, form, rows)], fresh=fresh)
+        try:
+            return self._run(rows, table, [form], progress, errors, fields)
+        except InvalidError as e:
+            if e.key == "table.questions[0].question" and isinstance(rows, Texts) and "does not have" in e.message:
+                e.remedy = "the data is a list of texts: write {} for the text, or use a list of dicts"
+            e.message = e.message.replace("'table.questions[0].", "'")
+            raise
+
+    @overload
+    def run(self, data: FrameT, recipe: Recipe, *, fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+            **fields: Any) -> FrameT: ...
+
+    @overload
+    def run(self, data: Path | Iterable[Mapping[str, Any]], recipe: Recipe, *, fresh: bool = ..., progress: bool = ...,
+            errors: Errors = ..., **fields: Any) -> Answers[dict[str, Any]]: ...
+
+    def run(self, data: Any, recipe: Recipe, *, fresh: bool = False, progress: bool = True, errors: Errors = "keep",
+            **fields: Any) -> Any:
+        """Asks several questions about each row of a table. A question may name a column that another one fills.
+
+        recipe: a list of questions like {"column": "city", "question": "City of {Address}"}, a whole recipe as a dict,
+            or the name of a recipe on the server. The schema of a question may be a dataclass or a Pydantic model.
+        fields: replace those of the recipe, like model="small" or sample=20.
+
+        See map for the other arguments and the result.
+        """
+        rows = read(data)
+        if isinstance(rows, Texts) and rows.size:
+            raise InvalidError("data is a list of texts, but a recipe needs columns", "use a table or a list of dicts")
+        table = {**self._recipe(recipe), **fields, **({"fresh": True} if fresh else {})}
+        questions = table.get("questions")
+        if not isinstance(questions, (list, tuple)) or not all(isinstance(q, Mapping) for q in questions):
+            raise InvalidError("the recipe has no list of questions",
+                               'write each like {"column": "city", "question": "City of {Address}"}')
+        forms = [None if q.get("schema") is None else schema_of(q["schema"]) for q in questions]
+        table["questions"] = [{**{name: value for name, value in q.items() if value is not None},
+                               **({"schema": form.json} if form else {})} for q, form in zip(questions, forms)]
+        return self._run(rows, table, forms, progress, errors, None)
+
+    def _recipe(self, recipe: object) -> Mapping[str, Any]:
+        if isinstance(recipe, os.PathLike) or isinstance(recipe, str) and not recipe:
+            raise InvalidError(f"recipe is {recipe!r}", "load the file into a dict, or save it with autoglm recipe")
+        if isinstance(recipe, str):
+            return dict(self._nodes.call("GET", "/v1/recipes/" + urllib.parse.quote(recipe, safe=""))["table"])
+        return recipe if isinstance(recipe, Mapping) else {"questions": recipe}
+
+    def _run(self, data: Rows | pathlib.Path, table: dict[str, Any], forms: Sequence[Schema | None], progress: bool,
+             errors: Errors, fields: Mapping[str, Any] | None) -> Any:
+        """Runs a job. fields are those of the tasks under which an earlier version may have kept answers."""
+        if errors not in ("keep", "raise"):
+            raise InvalidError(f"errors is {errors!r}", 'use "keep" or "raise"')
+        _check_json(table)
+        rows = data if isinstance(data, Rows) else None
+        if isinstance(rows, Texts) and not rows.size:  # or an empty list of dicts
             return Answers()
-        asked = _question(question, rows.columns if isinstance(rows, Texts) else None)
-        if isinstance(rows, Texts):
-            names = [""]
-            if column is not None:
-                raise InvalidError("column is set, but the data is a list of texts", "use it only for tables")
-        else:
-            names = _new_columns(column, form)
-        cells = [rows.cells(place) for place in asked.places(rows.columns)]
-        questions = [asked.fill(row) for row in zip(*cells)]
-        keys: list[Key | None] = [None] * len(questions)
-        tasks: dict[Key, dict[str, Any]] = {}
-        for i, text in enumerate(questions):
-            if text:
-                task = {"prompt": text, **fields}
-                keys[i] = key = self._key(task)
-                tasks[key] = task
+        table = {name: value for name, value in table.items() if not (rows and name in FILE_FIELDS)}
+        table["reuse"] = True
+        outcome = Outcome(forms, objects=isinstance(rows, Texts), keep_input=rows is None)
         with Store(self._answers) as store:
-            run = Run(self._nodes, store, tasks)
-            run.run(fresh, progress)
-            values, failures = _values(keys, run, form, isinstance(rows, Texts))
-            store.forget(keys[i] for i in failures)  # an answer that does not fit is asked again
-        warned = {i: run.warnings[key] for i, key in enumerate(keys) if key in run.warnings}
-        for summary in summarise(warned.values()):
-            warnings.warn(summary, AnswerWarning, stacklevel=2)
+            if self._separate:
+                table.setdefault("cache", store.cache())
+            job = Job(self._nodes, store, table)
+            with _content(data, table["questions"]) as content:
+                job.upload("table.jsonl" if isinstance(data, Rows) else data.name, content)
+            if fields is not None and not table.get("fresh") and store.has_answers():
+                task = dict(fields)
+                job.import_answers(lambda prompt: store.answer(self._nodes.bases, {"prompt": prompt, **task}))
+            job.start()
+            for page in job.pages(progress):
+                outcome.add(page)
+            job.ask_again(outcome.refused())
+        for note in job.batch.get("table_notes", ()):
+            warnings.warn(note, stacklevel=3)
+        if job.pause_reason:
+            warnings.warn(f"the job was stopped, because {job.pause_reason} (the same call again asks all questions)",
+                          AnswerWarning, stacklevel=3)
+        for summary in summarise(outcome.warnings()):
+            warnings.warn(summary, AnswerWarning, stacklevel=3)
         result: Any
         if isinstance(rows, Texts):
-            result = Answers(values, failures, warned)
+            result = outcome.as_list(rows.size)
+            failures = result.errors
         else:
-            filled: dict[str, Sequence[Any]] = {names[0]: values}
-            if form:
-                filled = {name: [v.get(name) if isinstance(v, dict) else None for v in values] for name in names}
-            for name, notes in ((ERRORS, failures), (WARNINGS, warned)):
-                if notes:
-                    filled[_free(name, [*rows.columns, *names])] = [notes.get(i) for i in range(len(values))]
-            result = rows.add(filled)
+            result, failures = outcome.as_table(rows)
         if failures and errors == "raise":
             row, reason = next(iter(failures.items()))
-            raise QuestionsError(f"{len(failures)} of {len(values)} rows have no answer; row {row}: {reason}",
+            raise QuestionsError(f"{len(failures)} of {len(result)} rows have no answer; row {row}: {reason}",
                                  "call it again to ask them again", failures=failures, result=result)
         return result
-
-    def _key(self, task: Mapping[str, Any]) -> Key:
-        """Returns the hash of a question to these nodes."""
-        text = json.dumps([sorted(self._nodes.bases), task], sort_keys=True)
-        return hashlib.sha256(text.encode()).digest()[:16]
 
 
 def _fields(model: str | None, system: str | None, form: Schema | None, max_tokens: int | None,
@@ -209,64 +265,40 @@ def _fields(model: str | None, system: str | None, form: Schema | None, max_toke
     fields = {"model": model or None, "system": system or None, "response_format": form and form.response_format,
               "max_tokens": max_tokens, "temperature": temperature, "reasoning_effort": reasoning_effort,
               "params": dict(params) if params else None}
-    try:
-        json.dumps(fields, allow_nan=False)
-    except (TypeError, ValueError) as e:
-        raise InvalidError(f"an argument cannot be sent as JSON: {e}", "use texts, numbers, lists and dicts") from e
+    _check_json(fields)
     return {name: value for name, value in fields.items() if value is not None}
 
 
-def _question(text: str, texts: Sequence[str] | None) -> Question:
-    """Reads a question about a table, or about texts."""
-    question = Question(text)
-    if texts is None:
-        if not question.names:
-            raise InvalidError(f"the question names no column: {text[:100]!r}", "write one in braces, like {Phone}")
-        return question
-    if not question.names:
-        return Question(text + ("{}" if text[-1:].isspace() else " {}"))
-    for name in question.names:
-        if name:
-            raise InvalidError(f"the question names the column {name!r}, but the data is a list of texts",
-                               "write {} for the text, or use a list of dicts")
-    return question
+def _check_json(arguments: Mapping[str, Any]) -> None:
+    try:
+        json.dumps(arguments, allow_nan=False)
+    except (TypeError, ValueError) as e:
+        raise InvalidError(f"an argument cannot be sent as JSON: {e}", "use texts, numbers, lists and dicts") from e
 
 
-def _new_columns(column: str | None, form: Schema | None) -> list[str]:
-    if form is None:
-        if not column:
-            raise InvalidError("the new column has no name", 'name it: column="phone"')
-        return [column]
-    if column:
+def _question(text: str, column: str | None, form: Schema | None, rows: Rows | pathlib.Path) -> dict[str, Any]:
+    """Returns the question of a map as the server takes it."""
+    if isinstance(rows, Texts):
+        if column is not None and rows.size:
+            raise InvalidError("column is set, but the data is a list of texts", "use it only for tables")
+        if "{" not in text.replace("{{", ""):
+            text += "{}" if text[-1:].isspace() else " {}"
+        return {"question": text, "column": "answer", **({"response_format": form.response_format} if form else {})}
+    if form and column:
         raise InvalidError("column and schema exclude each other", "the properties of the schema name the new columns")
-    return form.columns
+    if not form and not column:
+        raise InvalidError("the new column has no name", 'name it: column="phone"')
+    return {"question": text, "schema": form.json} if form else {"question": text, "column": column}
 
 
-def _values(keys: Sequence[Key | None], run: Run, form: Schema | None, objects: bool
-            ) -> tuple[list[Any], dict[int, str]]:
-    """Returns the value of each row, None where there is none, and the reasons of failures."""
-    values: list[Any] = []
-    failures: dict[int, str] = {}
-    for i, key in enumerate(keys):
-        value = None
-        if key in run.failures:
-            failures[i] = run.failures[key]
-        elif key is not None:
-            answer = run.answers[key]
-            if form is None:
-                value = answer.strip()
-            else:
-                try:
-                    value = form.parse(answer)[1 if objects else 0]
-                except (TypeError, ValueError) as e:
-                    failures[i] = f"the answer does not fit the schema: {e}"
-        values.append(value)
-    return values, failures
-
-
-def _free(name: str, taken: Sequence[str]) -> str:
-    """Returns name, or name_2 and so on if it is taken."""
-    free, n = name, 2
-    while free in taken:
-        free, n = f"{name}_{n}", n + 1
-    return free
+def _content(data: Rows | pathlib.Path, questions: Sequence[Mapping[str, Any]]) -> IO[bytes]:
+    """Opens the file that is uploaded."""
+    if isinstance(data, pathlib.Path):
+        try:
+            return data.open("rb")
+        except OSError as e:
+            raise InvalidError(f"the table cannot be read: {e}", "name a readable file") from e
+    content = tempfile.SpooledTemporaryFile(MEMORY_MAX)
+    texts = "".join(f"{q.get('question', '')} {q.get('when', '')}" for q in questions)
+    write_table(content, data.names, data.column, data.size, texts)
+    return content

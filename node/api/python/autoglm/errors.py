@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 
@@ -87,9 +88,17 @@ def error_of(status: int, body: bytes, retry_after: float = 0) -> Error:
             retry_after=retry_after)
     if isinstance(problem, dict) and isinstance(problem.get("error"), dict):
         inner = problem["error"]
-        return _CLASSES.get(kind, Error)(str(inner.get("message")), kind=kind, status=status,
+        return _CLASSES.get(kind, Error)(*_split(str(inner.get("message"))), kind=kind, status=status,
                                          key=inner.get("param") or "", retry_after=retry_after)
     text = body[:200].decode("utf-8", "replace").strip()
     remedy = "start its address with https://" if "HTTP request to an HTTPS server" in text else ""
     return _CLASSES.get(kind, Error)(f"HTTP status {status}: {text}", remedy, kind=kind, status=status,
                                      retry_after=retry_after)
+
+
+def _split(text: str) -> tuple[str, str]:
+    """Separates the remedy from the message. An error object of OpenAI's API has it as the second sentence."""
+    for part in re.finditer(r'"(?:[^"\\]|\\.)*"|\. ([A-Z])(?=[a-z ])', text):  # A quoted text ends no sentence.
+        if part[1]:
+            return text[:part.start()], part[1].lower() + text[part.end():].removesuffix(".")
+    return text, ""

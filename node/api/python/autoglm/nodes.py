@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import http.client
 import ipaddress
+import itertools
 import json
 import os
 import random
@@ -14,6 +15,7 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+import uuid
 from typing import IO, Any, Callable, Iterator, Mapping, TypeVar
 
 from .errors import Error, InvalidError, RefusedError, UnavailableError, error_of
@@ -135,28 +137,39 @@ class Nodes:
                 return json.load(response)
         return self._repeat(once)
 
-    def upload(self, form: IO[bytes], size: int, content_type: str, key: str) -> Any:
-        """Sends the form of a file."""
+    def upload(self, filename: str, content: IO[bytes], key: str) -> Any:
+        """Uploads a file for a batch. key is an idempotency key."""
+        boundary = uuid.uuid4().hex
+        head = (f'--{boundary}\r\nContent-Disposition: form-data; name="purpose"\r\n\r\nbatch\r\n'
+                f'--{boundary}\r\nContent-Disposition: form-data; name="file"; '
+                f"filename*=UTF-8''{urllib.parse.quote(filename, errors='replace')}\r\n\r\n").encode()
+        tail = f"\r\n--{boundary}--\r\n".encode()
+        headers = {"Content-Type": "multipart/form-data; boundary=" + boundary, "Idempotency-Key": key,
+                   "Content-Length": str(len(head) + content.seek(0, os.SEEK_END) + len(tail))}
+
         def once(base: str) -> Any:
-            form.seek(0)
-            headers = {"Content-Type": content_type, "Content-Length": str(size), "Idempotency-Key": key}
+            content.seek(0)
+            form = itertools.chain([head], self._chunks(content), [tail])
             with self._open(base, "POST", "/v1/files", form, headers, 10 * TIMEOUT) as response:
                 return json.load(response)
         return self._repeat(once)
 
-    def lines(self, path: str) -> Iterator[Any]:
-        """Returns the JSON lines of a response. They end early if the connection breaks."""
-        def once(base: str) -> Any:
-            return self._open(base, "GET", path, None, {}, TIMEOUT)
-        response = self._repeat(once)
-        with response:
-            try:
-                for line in response:
-                    if self._stop.is_set():
-                        raise Interrupted
-                    yield json.loads(line)
-            except (OSError, http.client.HTTPException, ValueError):
-                return
+    def download(self, path: str, body: Any, out: IO[bytes]) -> None:
+        """Writes the whole response to a POST into a file, and rewinds the file."""
+        def once(base: str) -> None:
+            out.seek(0)
+            out.truncate()
+            headers = {"Content-Type": "application/json"}
+            with self._open(base, "POST", path, json.dumps(body).encode(), headers, 10 * TIMEOUT) as response:
+                for chunk in self._chunks(response):
+                    out.write(chunk)
+        self._repeat(once)
+        out.seek(0)
+
+    def _chunks(self, source: IO[bytes]) -> Iterator[bytes]:
+        while chunk := source.read(1 << 20):
+            self.wait(0)
+            yield chunk
 
     def _open(self, base: str, method: str, path: str, data: Any, headers: Mapping[str, str], timeout: float) -> Any:
         request = urllib.request.Request(base + path, data, {"User-Agent": "autoglm-python", **headers}, method=method)
@@ -224,8 +237,8 @@ def _failure(base: str, e: Exception) -> Error:
     return UnavailableError(f"{base} cannot be reached: {reason}", remedy, kind="unavailable")
 
 
-def from_environment(url: str | None, key: str | None, ca_file: str | None) -> Nodes:
+def from_environment(url: str | None, key: str | None, ca_file: str | os.PathLike[str] | None) -> Nodes:
     """Returns the nodes that the arguments name, or else the environment variables of the autoglm command."""
     env = os.environ
     return Nodes(addresses(url or env.get("AUTOGLM_SERVER") or SERVER), api_key(key, env),
-                 ca_file or env.get("AUTOGLM_CA_FILE"))
+                 os.path.expanduser(ca_file or env.get("AUTOGLM_CA_FILE") or ""))

@@ -17,17 +17,17 @@ class Schema:
     """The form of an answer."""
 
     json: dict[str, Any]
-    read: Callable[[Any], Any]  # makes an object of the value of an answer; ValueError or TypeError: it does not fit
-    strict: bool  # it meets the rules of OpenAI's strict mode
+    parse: Callable[[str], Any]  # makes an object of an answer; ValueError or TypeError: it does not fit
+    strict: bool = False  # it meets the rules of OpenAI's strict mode
+    fields: Callable[[Any], dict[str, Any]] = lambda _: {}  # values of an object that replace those in its JSON
 
-    @property
-    def columns(self) -> list[str]:
-        """The properties, which become columns of a table."""
-        names = list(self.json.get("properties") or ())
-        if not names:
-            raise InvalidError("the schema has no properties, which a table needs as columns",
-                               "use a dataclass, a Pydantic model, or a JSON schema of an object")
-        return names
+    def kind(self, name: str) -> str:
+        """Returns the type of a property apart from null, or "" if it does not have exactly one."""
+        of = (self.json.get("properties") or {}).get(name)
+        options = of.get("anyOf", [of]) if isinstance(of, dict) else []
+        types = [option.get("type", "") for option in options if isinstance(option, dict)]
+        kinds = {kind for t in types for kind in (t if isinstance(t, list) else [t])} - {"null"}
+        return str(kinds.pop()) if len(kinds) == 1 else ""
 
     @property
     def response_format(self) -> dict[str, Any]:
@@ -36,24 +36,45 @@ class Schema:
             inner["strict"] = True
         return {"type": "json_schema", "json_schema": inner}
 
-    def parse(self, answer: str) -> tuple[Any, Any]:
-        """Returns the JSON value of an answer, and the object."""
-        value = json.loads(answer)
-        return value, self.read(value)
-
 
 def schema_of(given: Any) -> Schema:
     """Reads what a caller gives as schema."""
     if isinstance(given, dict):
-        return Schema(given, lambda value: value, False)
+        return Schema(given, json.loads)
     if isinstance(given, type):
         if hasattr(given, "model_json_schema"):  # Pydantic 2
-            return Schema(given.model_json_schema(), getattr(given, "model_validate"), False)
-        if hasattr(given, "parse_obj"):  # Pydantic 1
-            return Schema(getattr(given, "schema")(), getattr(given, "parse_obj"), False)
+            return Schema(given.model_json_schema(), getattr(given, "model_validate_json"), fields=_properties)
+        if hasattr(given, "parse_raw"):  # Pydantic 1
+            return Schema(getattr(given, "schema")(), getattr(given, "parse_raw"), fields=_properties)
         if dataclasses.is_dataclass(given):
-            return Schema(_describe(given), lambda value: _build(given, value), True)
+            return Schema(_describe(given), lambda answer: _build(given, json.loads(answer)), strict=True)
     raise InvalidError(f"schema is {given!r}", "use a dataclass, a Pydantic model, or a JSON schema as a dict")
+
+
+def _properties(model: Any) -> dict[str, Any]:
+    """Returns the values of a Pydantic object by their names in its schema."""
+    found = {}
+    for name, field in _model_fields(model).items():
+        alias = getattr(field, "validation_alias", None) or field.alias
+        paths = [getattr(choice, "path", [choice]) for choice in getattr(alias, "choices", [alias])]
+        found[next((p[0] for p in paths if len(p) == 1 and p[0]), name)] = _unpacked(getattr(model, name))
+    return found
+
+
+def _model_fields(value: Any) -> dict[str, Any]:
+    kind = type(value)
+    return dict(kind.model_fields if hasattr(kind, "model_fields") else getattr(kind, "__fields__", {}))
+
+
+def _unpacked(value: Any) -> Any:
+    """Returns a value in which dicts replace the Pydantic objects."""
+    if isinstance(value, list):
+        return [_unpacked(item) for item in value]
+    if isinstance(value, dict):
+        return {name: _unpacked(item) for name, item in value.items()}
+    if getattr(value, "__pydantic_root_model__", False):
+        return _unpacked(value.root)
+    return _properties(value) if _model_fields(value) else value
 
 
 _SIMPLE: dict[Any, dict[str, Any]] = {

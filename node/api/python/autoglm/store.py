@@ -1,22 +1,21 @@
-"""Answers of earlier runs, and the batches that have not ended, in a local SQLite file."""
+"""A local SQLite file with the jobs that have not ended, the name of a cache, and answers of earlier versions."""
 
 from __future__ import annotations
 
+import hashlib
+import json
 import os
 import pathlib
 import sqlite3
 import sys
-from typing import Iterable, Mapping
+import uuid
+from typing import Any, Mapping, Sequence
 
 from .errors import Error
 
-Key = bytes  # hash of a question and of what it is sent to
-
-_CHUNK = 500  # keys of one query; SQLite allows 999 parameters
-
 _TABLES = """
 CREATE TABLE IF NOT EXISTS answers (key BLOB PRIMARY KEY, answer TEXT NOT NULL) WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS asked (key BLOB PRIMARY KEY, file TEXT NOT NULL, fresh INTEGER NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS tokens (key BLOB PRIMARY KEY, token TEXT NOT NULL) WITHOUT ROWID;
 """
 
 
@@ -33,7 +32,7 @@ def default_path() -> pathlib.Path:
 
 
 class Store:
-    """An open file of answers. Several processes may use the file at once."""
+    """The open file. Several processes may use the file at once."""
 
     def __init__(self, path: pathlib.Path) -> None:
         self._path = path
@@ -61,42 +60,31 @@ class Store:
         return Error(f"the file of answers {self._path} cannot be used: {error}",
                      "name another file: Client(answers='answers.db')")
 
-    def answers(self, keys: Iterable[Key]) -> dict[Key, str]:
-        """Returns the answers that there are. Earlier versions also kept empty ones."""
-        found = self._select("SELECT key, answer FROM answers WHERE key IN", keys)
-        return {key: answer for key, answer in found if answer.strip()}
+    def cache(self) -> str:
+        """Returns the name of this file's part of the cache on the server."""
+        return "python-" + self.begin(b"cache")[0]
 
-    def keep(self, answers: Mapping[Key, str]) -> None:
-        self._write("INSERT OR REPLACE INTO answers VALUES (?, ?)", answers.items())
+    def begin(self, key: bytes) -> tuple[str, bool]:
+        """Returns the random token that a key has until end, and whether it had that token before."""
+        new = uuid.uuid4().hex
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            self._db.execute("INSERT OR IGNORE INTO tokens VALUES (?, ?)", (key, new))
+            token, = self._db.execute("SELECT token FROM tokens WHERE key = ?", (key,)).fetchone()
+        return token, token != new
 
-    def forget(self, keys: Iterable[Key | None]) -> None:
-        self._write("DELETE FROM answers WHERE key = ?", ((key,) for key in keys))
+    def has(self, key: bytes) -> bool:
+        return self._db.execute("SELECT 1 FROM tokens WHERE key = ?", (key,)).fetchone() is not None
 
-    def begin(self, file: str, keys: Iterable[Key], fresh: bool) -> None:
-        """Notes that a batch of a file asks these questions, until end."""
-        self._write("INSERT OR REPLACE INTO asked VALUES (?, ?, ?)", ((key, file, fresh) for key in keys))
+    def end(self, key: bytes, token: str | None = None) -> None:
+        """Removes a key. With a token, it keeps a key to which another call has given a new one."""
+        self._db.execute("DELETE FROM tokens WHERE key = ? AND token = coalesce(?, token)", (key, token))
 
-    def begun(self, keys: Iterable[Key], fresh: bool) -> dict[str, list[Key]]:
-        """Returns which of these questions batches ask, by their files. fresh: only those that began with fresh."""
-        files: dict[str, list[Key]] = {}
-        for key, file in self._select(f"SELECT key, file FROM asked WHERE fresh >= {int(fresh)} AND key IN", keys):
-            files.setdefault(file, []).append(key)
-        return files
+    def has_answers(self) -> bool:
+        return self._db.execute("SELECT 1 FROM answers LIMIT 1").fetchone() is not None
 
-    def end(self, keys: Iterable[Key]) -> None:
-        self._write("DELETE FROM asked WHERE key = ?", ((key,) for key in keys))
-
-    def _select(self, query: str, keys: Iterable[Key]) -> Iterable[tuple[Key, str]]:
-        every = list(keys)
-        for at in range(0, len(every), _CHUNK):
-            part = every[at:at + _CHUNK]
-            yield from self._db.execute(f"{query} ({','.join('?' * len(part))})", part)
-
-    def _write(self, query: str, rows: Iterable[tuple[object, ...]]) -> None:
-        self._db.execute("BEGIN IMMEDIATE")
-        try:
-            self._db.executemany(query, rows)
-        except BaseException:
-            self._db.execute("ROLLBACK")
-            raise
-        self._db.execute("COMMIT")
+    def answer(self, bases: Sequence[str], task: Mapping[str, Any]) -> str | None:
+        """Returns the answer that an earlier version has kept for a task that it sent to these nodes."""
+        key = hashlib.sha256(json.dumps([sorted(bases), task], sort_keys=True).encode()).digest()[:16]
+        found = self._db.execute("SELECT answer FROM answers WHERE key = ?", (key,)).fetchone()
+        return str(found[0]) if found else None

@@ -3,55 +3,26 @@
 from __future__ import annotations
 
 import asyncio
-import dataclasses
-import importlib
-import importlib.util
+import contextlib
+import datetime
+import hashlib
 import io
-import os
-import pathlib
+import json
+import sqlite3
 import stat
-import tempfile
 import unittest
 from typing import Any
 from unittest import mock
 
 import autoglm
-from autoglm.batch import Run
-from autoglm.nodes import from_environment
+from autoglm.job import Job
+from autoglm.nodes import Nodes
 from autoglm.progress import Progress, describe
 
-FAIL = "#echo fail=always kind=invalid\n"
+from .support import FAIL, PLACES, NodeTest, Place, optional
 
 
-def optional(name: str) -> Any:
-    """Imports a package that tests need; CI must have it."""
-    if importlib.util.find_spec(name) is None and not os.environ.get("CI"):
-        raise unittest.SkipTest(f"{name} is not installed")
-    return importlib.import_module(name)
-
-
-@dataclasses.dataclass
-class Place:
-    city: str
-    people: int
-
-
-PLACES = ['{"city": "Bern", "people": 134000}', '{"city": "Rome", "people": 2800000}']
-
-
-@unittest.skipUnless(os.environ.get("AUTOGLM_SERVER"), "AUTOGLM_SERVER is not set")
-class ClientTest(unittest.TestCase):
-    def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.answers = pathlib.Path(folder.name) / "cache" / "answers.db"
-        self.client = autoglm.Client(answers=self.answers)
-
-    def batches(self) -> list[int]:
-        """Returns the numbers of questions of all batches, the newest first."""
-        page = from_environment(None, None, None).call("GET", "/v1/batches?limit=100")
-        return [batch["request_counts"]["total"] for batch in page["data"]]
-
+class ClientTest(NodeTest):
     def test_texts(self) -> None:
         before = len(self.batches())
         texts = ["a", "", "b", "a", " "]
@@ -95,37 +66,100 @@ class ClientTest(unittest.TestCase):
         got = self.client.map(PLACES, "{}", schema=model)
         self.assertEqual([(p.city, p.people) for p in got], [("Bern", 134000), ("Rome", 2800000)])
 
-    def test_data_frame(self) -> None:
-        pandas = optional("pandas")
-        frame = pandas.DataFrame({"Zip": [8001, None, 3000], "x": [1.5, 2.5, 3.5]}, index=[7, 7, 2])
-        got = self.client.map(frame, "City of {Zip}", column="city")
-        self.assertEqual(list(frame.columns), ["Zip", "x"], "the data of the caller is unchanged")
-        self.assertEqual(list(got.columns), ["Zip", "x", "city"])
-        self.assertEqual((list(got.index), list(got["x"])), ([7, 7, 2], [1.5, 2.5, 3.5]))
-        self.assertEqual(list(got["city"]), ["City of 8001", None, "City of 3000"])
-        texts = pandas.DataFrame({"text": [*PLACES, FAIL + "z"]})
-        got = self.client.map(texts, "{text}", schema=Place)
-        self.assertEqual(list(got["people"]), [134000, 2800000, None])
-        self.assertEqual([bool(e) for e in got["errors"]], [False, False, True])
+    def test_columns_get_validated_values(self) -> None:
+        pydantic = optional("pydantic")
+        model = pydantic.create_model("Bill", day=(datetime.date, pydantic.Field(alias="Day")), currency=(str, "CHF"))
+        row = self.client.map([{"t": '{"Day": "2024-01-02"}'}], "{t}", schema=model)[0]
+        self.assertEqual((row["Day"], row["currency"]), (datetime.date(2024, 1, 2), "CHF"))
+
+    def test_an_answer_that_pydantic_refuses_is_asked_again(self) -> None:
+        pydantic = optional("pydantic")
+
+        def not_bern(city: str) -> str:
+            if city == "Bern":
+                raise ValueError("too small")
+            return city.upper()
+        validator = getattr(pydantic, "field_validator", pydantic.validator)
+        check = validator("city")(lambda cls, value: not_bern(value))
+        model = pydantic.create_model("City", city=(str, ...), __validators__={"check": check})
+        for asked in 2, 1:
+            rows = self.client.map([{"t": text} for text in PLACES], "{t}", schema=model)
+            self.assertEqual([row["city"] for row in rows], [None, "ROME"])
+            self.assertRegex(rows[0]["errors"], "(?s)^city: the answer does not fit the schema.*too small")
+            self.assertEqual(self.batches()[0], asked)
+
+    def test_a_schema_of_texts_need_not_be_an_object(self) -> None:
+        got = self.client.map(["[1, 2]", "{}"], "{}", schema={"type": "array"})
+        self.assertEqual((got, list(got.errors)), ([[1, 2], None], [1]))
+
+    def test_a_run_on_its_own_result(self) -> None:
+        rows: list[dict[str, Any]] = [{"q": " x "}, {"q": FAIL + "y"}, {"q": None}]
+        with self.assertWarnsRegex(UserWarning, 'replace the column "q"'):
+            first = self.client.map(rows, "{q}", column="q")
+            second = self.client.map(first, "{q}", column="q")
+        self.assertEqual([row["q"] for row in second], ["x", FAIL + "y", None])
+        self.assertRegex(first[1]["errors"], "^q: ")
+        self.assertEqual(list(second[1]), ["q", "errors", "errors_2"])
+
+    def test_cells_arrive_as_they_are(self) -> None:
+        texts = ["", "1;2,3\t4", 'a"\r\nb', "sep=;", "", "\ufeff北京\0.", "{x}", "a\ud800", "x" * (17 << 20), ""]
+        got = self.client.map(texts, "<{}>")
+        self.assertEqual(got, [f"<{t}>".replace("\ud800", "\ufffd") if 0 < len(t) < 99 else None for t in texts])
+        self.assertEqual(list(got.errors), [8])
+        rows: list[dict[Any, Any]] = [{}, {1: "a", "1": "b", "": "c", "İ\n ß": "d"}]
+        self.assertEqual(self.client.map(rows, "{1}{1_2}{}{iß}", column="q"), [{"q": None}, {**rows[1], "q": "abcd"}])
+
+    def test_a_file(self) -> None:
+        path = self.answers.parent.parent / 'Zürich "1".csv'
+        path.write_text("Name;Zip\nAnn;007\nBea;\n", encoding="utf-8")
+        want = [{"Name": "Ann", "Zip": "007", "q": "At 007"}, {"Name": "Bea", "Zip": "", "q": None}]
+        self.assertEqual(self.client.map(path, "At {Zip}", column="q"), want)
+        self.assertEqual(self.client.map(str(path), "At {Zip}", column="q"), want)
+        files = self.nodes.call("GET", "/v1/files?purpose=batch")["data"]
+        self.assertEqual([file["filename"] for file in files].count(path.name), 1)
+
+    def test_several_questions(self) -> None:
+        questions: list[dict[str, Any]] = [
+            {"column": "big", "question": "Visit {city}", "when": "{people} > 1000000"},
+            {"schema": Place, "question": "{t}"}]
+        rows = [{"t": text} for text in (*PLACES, FAIL + "z")]
+        got = self.client.run(rows, questions)
+        self.assertEqual([(row["big"], row["people"]) for row in got],
+                         [(None, 134000), ("Visit Rome", 2800000), (None, None)])
+        self.assertRegex(got[2]["errors"], "^big: not asked, because .*; city: ")
+        recipe = {"questions": [{"columns": "city; people: integer", "question": "{t}"}], "sheet": "only for files"}
+        got = asyncio.run(autoglm.AsyncClient(answers=self.answers).run(rows, recipe, rows=1))
+        self.assertEqual([row["people"] for row in got], [134000, None, None])
+
+    def test_answers_of_an_earlier_version(self) -> None:
+        task = {"prompt": "Say a", "system": "s"}
+        key = hashlib.sha256(json.dumps([self.nodes.bases, task], sort_keys=True).encode()).digest()[:16]
+        self.answers.parent.mkdir()
+        with contextlib.closing(sqlite3.connect(self.answers)) as db, db:
+            db.execute("CREATE TABLE answers (key BLOB PRIMARY KEY, answer TEXT NOT NULL) WITHOUT ROWID")
+            db.execute("INSERT INTO answers VALUES (?, 'kept')", (key,))
+        self.assertEqual(self.client.map(["a", "b"], "Say", system="s"), ["kept", "Say b"])
+        self.assertEqual(self.client.map(["a"], "Say", system="s", fresh=True), ["Say a"])
+        self.assertEqual(self.client.map(["a"], "Say", system="s"), ["Say a"])
 
     def test_an_interrupted_call_continues(self) -> None:
         before = len(self.batches())
         texts = [f"{n}" for n in range(20)]
-        with mock.patch.object(Run, "_take", side_effect=KeyboardInterrupt), self.assertRaises(KeyboardInterrupt):
+        with mock.patch.object(Job, "pages", side_effect=KeyboardInterrupt), self.assertRaises(KeyboardInterrupt):
             self.client.map(texts, "Count", fresh=True)
-        got = self.client.map([*texts, "more"], "Count", fresh=True)
-        self.assertEqual(got, ["Count " + text for text in [*texts, "more"]])
-        self.assertEqual(self.batches()[:-before or None], [1, 20], "the batch is used, and only what is new is asked")
+        self.assertEqual(self.client.map(texts, "Count", fresh=True), ["Count " + text for text in texts])
+        self.assertEqual(sum(self.batches()[:-before or None]), 20)
 
-    def test_answers_that_do_not_fit_are_asked_again(self) -> None:
-        form = {"type": "object", "properties": {"city": {"type": "string"}}}
-        self.client.map(PLACES[:1], "{}", schema=form)
-        with mock.patch("autoglm.schema.json.loads", side_effect=ValueError("odd")):
-            self.assertEqual(self.client.map(PLACES[:1], "{}", schema=form).errors,
-                             {0: "the answer does not fit the schema: odd"})
-        before = len(self.batches())
-        self.assertEqual(self.client.map(PLACES[:1], "{}", schema=form), [{"city": "Bern", "people": 134000}])
-        self.assertEqual(len(self.batches()), before + 1)
+    def test_a_job_that_pauses_ends(self) -> None:
+        texts = [f"{FAIL}{n}" for n in range(300)] + ["fine"]
+        with self.assertWarnsRegex(autoglm.AnswerWarning, "the job was stopped, because .* as the prompt asked"):
+            self.assertEqual(len(self.client.map(texts, "{}").errors), 301)
+        self.assertEqual(self.client.map(texts, "{}")[-1], "fine")
+
+    def test_an_old_server(self) -> None:
+        refusal = autoglm.InvalidError("Unknown parameter: 'reuse'.", key="reuse")
+        with mock.patch.object(Nodes, "call", side_effect=refusal):
+            self.assertRaisesRegex(autoglm.InvalidError, "upgrade the server", self.client.map, ["a"], "Say")
 
     def test_ask(self) -> None:
         self.assertEqual(self.client.ask("hello", system="be short"), "hello")

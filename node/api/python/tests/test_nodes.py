@@ -73,6 +73,8 @@ class NodesTest(unittest.TestCase):
         e = errors.error_of(404, b'{"error":{"message":"no such file","param":"id"}}')
         self.assertIsInstance(e, errors.NotFoundError)
         self.assertEqual((str(e), e.key), ("no such file", "id"))
+        e = errors.error_of(400, json.dumps({"error": {"message": 'No column "Dr. No". Use {Dr}.'}}).encode())
+        self.assertEqual((e.message, e.remedy), ('No column "Dr. No"', "use {Dr}"))
         self.assertIsInstance(errors.error_of(502, b"<html>"), errors.UnavailableError)
         e = errors.error_of(400, b"Client sent an HTTP request to an HTTPS server.\n")
         self.assertEqual(e.remedy, "start its address with https://")
