@@ -19,7 +19,7 @@ func TestAReferenceAtTheTopOfASchema(t *testing.T) {
 		require.NoError(t, err, schema)
 		require.Equal(t, []tablefile.Added{{Name: "name"}, {Name: "parts", Bare: true}}, added)
 	}
-	for _, schema := range []string{`{"$ref":"#/$defs/A","$defs":{"A":{"$ref":"#/$defs/A"}}}`, `{"$ref":"#/a/b"}`, `{"$ref":"other.json"}`} {
+	for _, schema := range []string{`{"$ref":"#/$defs/A","$defs":{"A":{"$ref":"#/$defs/A"}}}`, `{"$ref":"#/a/b"}`, `{"$ref":"x.json"}`} {
 		_, err := ReadSchema([]byte(schema))
 		require.Equal(t, fault.Invalid, fault.KindOf(err), schema)
 	}
