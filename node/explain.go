@@ -79,7 +79,7 @@ func (s *service) engineNodes(ctx context.Context) (nodes []explain.Node) {
 		t := told[p.Name]
 		n := explain.Node{Name: cmp.Or(p.Name, s.id), Boot: p.Boot, Silent: t.err != nil}
 		for _, e := range t.Engines {
-			if !forOperator(ctx) && e.Reason != "" { // it may have addresses
+			if !seesCluster(ctx) && e.Reason != "" { // it may have addresses
 				e.Reason = "the operator sees why"
 			}
 			n.Engines = append(n.Engines, explain.Engine{Name: e.Name, Models: e.Models, Endpoints: e.Endpoints, Named: e.Named, Aliases: e.Aliases, Healthy: e.Healthy, Reason: e.Reason,
@@ -97,7 +97,7 @@ func (s *service) ahead(ctx context.Context, id string, r *task.Record) explain.
 	ctx, cancel := context.WithTimeout(ctx, factsWithin)
 	defer cancel()
 	whose := tenant.Of(id)
-	w := explain.Waiting{Known: true, Own: whose != tenant.Default}
+	w := explain.Waiting{Known: true, Own: whose != tenant.Default || !forOperator(ctx)}
 	ranges := taskactor.Before(r, id, s.now())
 	var mu sync.Mutex
 	var wg sync.WaitGroup

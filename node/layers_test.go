@@ -19,7 +19,7 @@ var layers = [][]string{
 	{"actors/format", "actors/outbound", "actors/tenant", "actors/entity/resource"},
 	{"actors/broker", "actors/supervise", "actors/input", "actors/backoff"},
 	{"actors/entity", "actors/task", "actors/metrics"},
-	{"actors/outbound/fetch", "actors/gate", "actors/file", "actors/admin/apikey", "actors/admin/audit"},
+	{"actors/outbound/fetch", "actors/gate", "actors/file", "actors/admin/apikey", "actors/admin/audit", "actors/admin/session"},
 	{"actors/entity/resource/resourceactor"},
 	{"actors/sink", "actors/feed", "actors/schedule", "actors/quota", "actors/batch/columns"},
 	{"actors/pipeline/taskactor"},

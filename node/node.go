@@ -25,6 +25,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/admin/session"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/engine"
@@ -281,7 +282,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		return err
 	}
 	opt := actors.Options{
-		Node: id, Self: id, Store: n.store, Engines: append(engines, tools...), Policy: n.policy(n.settings()), Kinds: append(append(n.janitor.Kinds(), apikey.Kind(), audit.Kind()), n.kinds...),
+		Node: id, Self: id, Store: n.store, Engines: append(engines, tools...), Policy: n.policy(n.settings()),
+		Kinds:     append(append(n.janitor.Kinds(), apikey.Kind(), audit.Kind(), session.Kind()), n.kinds...),
 		Window:    n.settings().Batch.Window(),
 		Rules:     rulesOf(n.settings()),
 		Fair:      policy,

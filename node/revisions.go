@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
@@ -42,7 +43,7 @@ func (n *Node) openRevisions(saved settings.Revision) {
 			return member.VersionGate(n.svc.members(), member.LevelSettings, "a change of settings at run time")
 		},
 		URLs: func() []string { return n.settings().Webhook.URLs }, Post: n.poster.Post, Next: n.callAgain,
-		Now: n.now, Log: n.log,
+		Audit: audit.New(n.sys.Router), Now: n.now, Log: n.log,
 	})
 }
 

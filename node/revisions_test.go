@@ -200,6 +200,12 @@ func TestSettingsOfAnExternalSource(t *testing.T) {
 	var p wire.Problem
 	require.Equal(t, http.StatusConflict, call(t, n, "PATCH", "/v1/config", map[string]any{"set": map[string]any{"drain": "8s"}}, &p).StatusCode)
 	require.Contains(t, p.Detail, "fixed://settings")
+	var log wire.Audit
+	call(t, n, "GET", "/v1/audit", nil, &log)
+	require.Len(t, log.Entries, 2, "the change of the source, and the refused one")
+	e := log.Entries[1]
+	require.Equal(t, []string{"config.source", "fixed://settings", "config.change", "drain, version v1", ""},
+		[]string{e.By, e.Remote, e.Act, e.Detail, e.Error})
 
 	n = boot(t, testConfig(t), WithSettingsSource(fixedSource{err: errors.New("no route")}))
 	require.Eventually(t, func() bool {

@@ -68,8 +68,8 @@ func (s *service) Status(ctx context.Context) api.Status {
 		return named
 	}
 	st.Tasks = byName(own)
-	if forOperator(ctx) { // what all wait for is the operator's to see
-		if whose == tenant.Default {
+	if seesCluster(ctx) {
+		if whose == tenant.Default && forOperator(ctx) { // Only the operator sees the tasks of all tenants.
 			if len(tally.Tenants) > 0 {
 				st.All, st.Tenants = byName(tally.ByState), s.tenantLoads(ctx, &tally)
 			}

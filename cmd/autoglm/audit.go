@@ -15,8 +15,8 @@ func newAudit(app *cli.App) *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Use: "audit", Short: "Show the audit log of administrators, newest first", Args: cobra.NoArgs,
-		Long: "Shows who created, rotated and revoked keys, drained nodes and made backups. Each action is recorded before it is carried out.\n" +
-			"An action without an outcome was interrupted.",
+		Long: "Shows who changed keys, settings and quotas, drained nodes and made backups, and refused sign-ins.\n" +
+			"Each action is recorded before it is carried out. An action without an outcome was interrupted.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := cli.NotNegative("limit", limit); err != nil {
 				return err
@@ -43,7 +43,7 @@ func newAudit(app *cli.App) *cobra.Command {
 						}
 						continue
 					}
-					t.Row(e.At.Local().Format(time.DateTime), e.Tenant, e.By, e.Remote, e.Act, e.Object, detailOf(e), outcomeOf(e))
+					t.Row(e.At.Local().Format(time.DateTime), e.Tenant, authorOf(e), e.Remote, e.Act, e.Object, detailOf(e), outcomeOf(e))
 				}
 				if !page.HasMore {
 					break
@@ -59,6 +59,14 @@ func newAudit(app *cli.App) *cobra.Command {
 	cmd.Flags().StringVar(&tenant, "tenant", "", "show only entries about this `tenant` (operator only)")
 	cmd.Flags().IntVar(&limit, "limit", 100, "maximum number of entries")
 	return cmd
+}
+
+// authorOf returns the name and the id of the key that was used. Names are not unique.
+func authorOf(e wire.AuditEntry) string {
+	if e.ByName == "" {
+		return e.By
+	}
+	return e.ByName + " (" + e.By + ")"
 }
 
 // detailOf says more of an act, and for which other tenant it was.

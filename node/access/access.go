@@ -4,6 +4,8 @@
 //	Authorization: Bearer ag_… ──► Who ──► Caller{tenant, role} ──► Allow(method, route)
 //	                               │ a few seconds' memory
 //	                               └──► package apikey, or the operator's root key of the configuration
+//
+// A browser exchanges its key for a session, which Sessions verifies (session.go).
 package access
 
 import (
@@ -34,6 +36,9 @@ const (
 	burstMin   = 10   // requests at once, whatever the rate
 )
 
+// rootName is the name of the operator's first key.
+const rootName = "root"
+
 // Caller is who calls.
 type Caller struct {
 	Key    string // id of the key; "" where none is needed
@@ -43,8 +48,9 @@ type Caller struct {
 	Open   bool // nobody was asked for a key
 }
 
-// Operator tells whether the caller runs the cluster, not only something on it.
-func (c Caller) Operator() bool { return c.Tenant == tenant.Default }
+// Operator reports whether the caller is an admin of the tenant default. Only the operator may see
+// what belongs to other tenants.
+func (c Caller) Operator() bool { return c.Tenant == tenant.Default && c.Role.May(apikey.Admin) }
 
 // Keys looks up keys; *apikey.Keys does.
 type Keys interface {
@@ -94,18 +100,6 @@ func Text(h http.Header) string {
 	return h.Get("X-Api-Key")
 }
 
-// Cookie is the name of the cookie with the key of a browser that signed in.
-const Cookie = "autoglm_key"
-
-// Session is the key that a browser signed in with, "" for none.
-func Session(h http.Header) string {
-	c, err := (&http.Request{Header: h}).Cookie(Cookie)
-	if err != nil {
-		return ""
-	}
-	return c.Value
-}
-
 // endedError says that a key was good once. Who reads it has its secret.
 type endedError struct{ text string }
 
@@ -114,7 +108,7 @@ func (e *endedError) Error() string { return "the API key " + e.text }
 // Unknown tells whether an error of Who is that nobody good calls: for 401.
 func Unknown(err error) bool {
 	_, ended := errors.AsType[*endedError](err)
-	return ended || errors.Is(err, ErrNone) || errors.Is(err, ErrBad)
+	return ended || errors.Is(err, ErrNone) || errors.Is(err, ErrBad) || errors.Is(err, ErrSession)
 }
 
 // Who finds out who calls. Unknown errors are for 401, and come with the caller where it holds the secret of a key that has ended;
@@ -123,7 +117,7 @@ func (g *Gate) Who(ctx context.Context, text string) (Caller, error) {
 	id, whole := apikey.ID(text)
 	switch {
 	case whole:
-		return g.known(ctx, id, text)
+		return g.known(ctx, id, apikey.Hash(text))
 	case apikey.Meant(text): // cut, say, or mistyped: who shows it means to be somebody
 		return Caller{}, ErrBad
 	case g.open: // clients of OpenAI always send something: none, EMPTY, sk-…
@@ -134,12 +128,13 @@ func (g *Gate) Who(ctx context.Context, text string) (Caller, error) {
 	return Caller{}, ErrBad
 }
 
-func (g *Gate) known(ctx context.Context, id, text string) (Caller, error) {
+// known identifies the caller by the id of a key and the hash of its text.
+func (g *Gate) known(ctx context.Context, id, hash string) (Caller, error) {
 	if id == g.root.ID && g.root.ID != "" {
-		if !g.root.Is(text) {
+		if !equal(hash, g.root.Hash) {
 			return Caller{}, ErrBad
 		}
-		return Caller{Key: id, Name: "root", Tenant: tenant.Default, Role: apikey.Admin}, nil
+		return Caller{Key: id, Name: rootName, Tenant: tenant.Default, Role: apikey.Admin}, nil
 	}
 	e, err := g.look(ctx, id)
 	if err != nil {
@@ -149,7 +144,7 @@ func (g *Gate) known(ctx context.Context, id, text string) (Caller, error) {
 		return Caller{}, ErrBad
 	}
 	who := Caller{Key: id, Name: e.key.Name, Tenant: e.key.Tenant, Role: e.key.Role}
-	switch held, ended := e.key.Held(text, g.now()); {
+	switch held, ended := e.key.HeldHash(hash, g.now()); {
 	case !held:
 		return Caller{}, ErrBad
 	case ended != "":
@@ -160,6 +155,20 @@ func (g *Gate) known(ctx context.Context, id, text string) (Caller, error) {
 			WithRemedy("send fewer and larger requests: a file, an array or a stream of tasks counts as one")
 	}
 	return who, nil
+}
+
+// Name returns the name of a key, or "" if the key does not exist or cannot be read.
+func (g *Gate) Name(ctx context.Context, id string) string {
+	if !apikey.IsID(id) {
+		return ""
+	}
+	if id == g.root.ID {
+		return rootName
+	}
+	if e, err := g.look(ctx, id); err == nil && e != nil {
+		return e.key.Name
+	}
+	return ""
 }
 
 // look returns what is known of a key, at most believed old; nil: there is none.
@@ -247,11 +256,28 @@ func (g *Gate) Attend(ctx context.Context, text string, gone func()) (stop func(
 	if !whole || id == g.root.ID {
 		return func() {}
 	}
+	return attend(gone, func() bool { return g.ended(ctx, id, apikey.Hash(text)) })
+}
+
+// ended reports whether a key that was accepted is known to be no longer valid.
+func (g *Gate) ended(ctx context.Context, id, hash string) bool {
+	if id == g.root.ID {
+		return false
+	}
+	e, err := g.look(ctx, id)
+	if err != nil || e == nil {
+		return err == nil
+	}
+	held, why := e.key.HeldHash(hash, g.now())
+	return !held || why != ""
+}
+
+// attend calls ended every few seconds, and gone once ended returns true, until stop is called.
+func attend(gone func(), ended func() bool) (stop func()) {
 	done := make(chan struct{})
 	var t *time.Timer
 	t = time.AfterFunc(math.MaxInt64, func() {
-		e, err := g.look(ctx, id)
-		if err == nil && (e == nil || !e.key.Is(text, g.now())) {
+		if ended() {
 			gone()
 			return
 		}
@@ -301,7 +327,7 @@ func (c Caller) Allow(n Need) error {
 	switch {
 	case n.Anyone:
 		return nil
-	case n.Operator && !c.Operator():
+	case n.Operator && c.Tenant != tenant.Default:
 		return fault.New(fault.Refused, "access", "", "only the operator of the cluster can do this").WithRemedy("use a key of the tenant %q with the role %s", tenant.Default, n.Role)
 	case !c.Role.May(n.Role):
 		return fault.New(fault.Refused, "access", "", "the role of this API key is %q, but %q is required", string(c.Role), string(n.Role)).WithRemedy("use another key")

@@ -21,6 +21,8 @@ type Access struct {
 	Keys  *apikey.Keys
 	Audit *audit.Log
 
+	Sessions *access.Sessions // nil: browsers cannot sign in
+
 	CallbackSecret func(tenant string) (string, error) // what a tenant's callbacks are signed with
 }
 
@@ -31,17 +33,26 @@ func WithAccess(a Access) Option { return func(s *Server) { s.access = a } }
 // admit lets a request in for whom it comes from, and puts that into its context.
 func (s *Server) admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		removeKeyCookie(w, r)
 		need := access.NeedOf(r.Method, r.URL.Path)
 		if need.Anyone {
 			next.ServeHTTP(w, r)
 			return
 		}
 		who, text := access.Caller{Tenant: tenant.Default, Role: apikey.Admin, Open: true}, access.Text(r.Header)
-		if text == "" && !s.open() { // browsers send the cookie of any node of this machine to all of them
-			text = access.Session(r.Header)
+		var token access.Token
+		if text == "" && s.hasSessions() {
+			token = access.TokenOf(r)
 		}
 		var err error
-		if s.access.Gate != nil {
+		if token.ID != "" {
+			who, err = s.access.Sessions.Who(r.Context(), token)
+			if query := r.URL.Query(); query.Has(access.TicketParameter) { // Some routes refuse unknown parameters.
+				query.Del(access.TicketParameter)
+				r.URL.RawQuery = query.Encode()
+			}
+		} else if s.access.Gate != nil {
+			r.Header.Del(access.ProofHeader) // Handlers see only a proof that was verified.
 			who, err = s.access.Gate.Who(r.Context(), text)
 			if err == nil && who.Open && forwarded(r) && !s.listedHost(r.Host) {
 				err = fault.New(fault.Refused, "api.access", "", "a proxy forwarded this request, but a node without API keys accepts only requests from its own machine").
@@ -61,7 +72,9 @@ func (s *Server) admit(next http.Handler) http.Handler {
 		case err == nil:
 			ctx, cancel := context.WithCancelCause(context.WithValue(access.With(r.Context(), who), limitedKey{}, limited))
 			defer cancel(nil)
-			if s.access.Gate != nil && !who.Open {
+			if token.ID != "" {
+				defer s.access.Sessions.Attend(ctx, token, func() { cancel(errRevoked) })()
+			} else if s.access.Gate != nil && !who.Open {
 				defer s.access.Gate.Attend(ctx, text, func() { cancel(errRevoked) })()
 			}
 			in := r.WithContext(ctx)
@@ -109,12 +122,20 @@ func (s *Server) audited(ctx context.Context, act, object, about, detail string,
 	if err := s.acts.take(who, time.Now()); err != nil {
 		return err
 	}
-	e := audit.Entry{Tenant: who.Tenant, By: who.Key, Remote: remote(ctx), Act: act, Object: object, Detail: detail, Request: requestID(ctx)}
+	e := auditEntry(ctx, who, act, object)
+	e.Detail = detail
 	if about != who.Tenant {
 		e.About = about
 	}
+	return s.access.Audit.Do(ctx, e, do)
+}
+
+// auditEntry describes an action of a request.
+func auditEntry(ctx context.Context, who access.Caller, act, object string) audit.Entry {
+	e := audit.Entry{Tenant: who.Tenant, By: who.Key, ByName: who.Name, Remote: remote(ctx), Act: act,
+		Object: apikey.Redact(object), Request: apikey.Redact(requestID(ctx))}
 	if who.Open {
 		e.By = "anonymous"
 	}
-	return s.access.Audit.Do(ctx, e, do)
+	return e
 }

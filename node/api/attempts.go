@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -11,7 +12,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/open-autoglm/autoglm/actors/admin/apikey"
-	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/access"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -83,7 +83,8 @@ func network(hostport string) string {
 // attempted writes down that somebody was refused what is for administrators: a key without the right to it, one that has ended, or
 // one that nobody knows. Who shows none is turned away without.
 func (s *Server) attempted(r *http.Request, who access.Caller, need access.Need, err error) {
-	if need.Role != apikey.Admin || fault.KindOf(err) != fault.Refused || err == access.ErrNone {
+	noKey := errors.Is(err, access.ErrNone) || errors.Is(err, access.ErrSession)
+	if need.Role != apikey.Admin || fault.KindOf(err) != fault.Refused || noKey {
 		return
 	}
 	s.refused(r.Context(), who, r.Method+" "+r.URL.Path, err)
@@ -97,11 +98,8 @@ func (s *Server) refused(ctx context.Context, who access.Caller, what string, er
 	if !ok {
 		return
 	}
-	e := audit.Entry{Tenant: who.Tenant, By: who.Key, Remote: remote(ctx), Act: "refused", Object: what, Request: requestID(ctx)}
-	switch {
-	case who.Open:
-		e.By = "anonymous"
-	case who.Key == "":
+	e := auditEntry(ctx, who, "refused", what)
+	if e.By == "" {
 		e.By, e.Tenant = "unknown", tenant.Default
 	}
 	if dropped > 0 {
@@ -110,6 +108,7 @@ func (s *Server) refused(ctx context.Context, who access.Caller, what string, er
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), attemptWithin)
 	defer cancel()
 	if werr := s.access.Audit.Do(ctx, e, func() error { return err }); werr != err {
-		s.log.Warn("refused request could not be recorded in the audit log", "by", e.By, "remote", e.Remote, "object", what, "err", werr)
+		s.log.Warn("refused request could not be recorded in the audit log", "by", e.By, "remote", e.Remote,
+			"object", e.Object, "err", werr)
 	}
 }

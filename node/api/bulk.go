@@ -46,6 +46,9 @@ type bulkOutput struct {
 
 func (s *Server) bulk(ctx context.Context, in *bulkInput) (*bulkOutput, error) {
 	q, err := bulkQuery(&in.Body, time.Now())
+	if err == nil {
+		q.Cursor, err = s.openCursor(q.Cursor)
+	}
 	own := ctx
 	if err == nil {
 		own, err = s.whose(ctx, in.Tenant)
@@ -74,6 +77,9 @@ func (s *Server) bulk(ctx context.Context, in *bulkInput) (*bulkOutput, error) {
 		err = s.audited(ctx, "dead.retry", "", whose, "all failed tasks that match a filter", do)
 	} else {
 		err = do()
+	}
+	if err == nil && action == taskservice.ActCancel {
+		b.Next, err = s.sealCursor(ctx, b.Next)
 	}
 	if err != nil {
 		return nil, s.problem(own, err)

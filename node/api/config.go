@@ -85,7 +85,28 @@ func (s *Server) getConfig(ctx context.Context, in *configInput) (*configOutput,
 	if err != nil {
 		return nil, s.problem(ctx, err)
 	}
+	for i, x := range c.Settings {
+		c.Settings[i].Value = visibleValue(ctx, x.Key, x.Value)
+	}
 	return &configOutput{ETag: etag(c.Revision), Body: c}, nil
+}
+
+// visibleValue hides the value of a setting that names tenants from all but the operator.
+func visibleValue(ctx context.Context, key, value string) string {
+	if key == "scheduling.weights" && value != "" && !access.From(ctx).Operator() {
+		return "(only the operator can see this)"
+	}
+	return value
+}
+
+// visibleRevisions applies visibleValue to revisions, in place.
+func visibleRevisions(ctx context.Context, all []wire.ConfigRevision) []wire.ConfigRevision {
+	for _, r := range all {
+		for key, value := range r.Values {
+			r.Values[key] = visibleValue(ctx, key, value)
+		}
+	}
+	return all
 }
 
 type changeConfigInput struct {
@@ -200,7 +221,7 @@ func (s *Server) configHistory(ctx context.Context, _ *struct{}) (*configHistory
 		return nil, s.problem(ctx, err)
 	}
 	slices.Reverse(all)
-	return &configHistoryOutput{wire.ConfigHistory{Revisions: all}}, nil
+	return &configHistoryOutput{wire.ConfigHistory{Revisions: visibleRevisions(ctx, all)}}, nil
 }
 
 // configEvents answers the revisions as JSON, or follows them as server-sent events.
@@ -212,6 +233,7 @@ func (s *Server) configEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	next := func() (fresh []wire.ConfigRevision, news <-chan struct{}) {
 		all, news := s.config.ConfigHandled()
+		all = visibleRevisions(r.Context(), all)
 		return slices.DeleteFunc(all, func(x wire.ConfigRevision) bool { return x.Revision <= after }), news
 	}
 	if !strings.Contains(r.Header.Get("Accept"), "text/event-stream") {

@@ -23,10 +23,7 @@ func (s *Server) keyRoutes(api huma.API) {
 	tags, local := []string{"access"}, huma.Middlewares{s.localOnly}
 	huma.Register(api, huma.Operation{OperationID: "who-am-i", Method: "GET", Path: "/v1/whoami", Tags: tags,
 		Summary: "Get your own key, role and tenant", Errors: []int{401}}, s.whoami)
-	huma.Register(api, huma.Operation{OperationID: "sign-in", Method: "POST", Path: "/v1/session", Tags: tags,
-		Summary: "Sign a browser in", Description: "Keeps an API key in the cookie autoglm_key for 7 days. Programs send the key with each request instead.", Errors: []int{401, 422, 429, 503}}, s.signIn)
-	huma.Register(api, huma.Operation{OperationID: "sign-out", Method: "DELETE", Path: "/v1/session", Tags: tags,
-		Summary: "Sign a browser out", DefaultStatus: http.StatusNoContent}, s.signOut)
+	s.sessionRoutes(api)
 	if s.access.Keys == nil {
 		return
 	}
@@ -275,9 +272,13 @@ func (s *Server) listAudit(ctx context.Context, in *pageInput) (*auditOutput, er
 		return nil, s.problem(ctx, err)
 	}
 	out.Body.Entries = make([]wire.AuditEntry, len(page))
+	names := map[string]string{} // of the keys of older entries, by id
 	for i, e := range page {
+		if _, read := names[e.By]; !read && e.ByName == "" {
+			names[e.By] = s.access.Gate.Name(ctx, e.By)
+		}
 		out.Body.Entries[i] = wire.AuditEntry{ID: e.ID, At: e.At, Tenant: e.Tenant, About: e.About, By: e.By, Remote: e.Remote, Act: e.Act, Object: e.Object,
-			Detail: e.Detail, RequestID: e.Request, EndedAt: timeOf(e.EndedAt), Error: e.Error}
+			ByName: cmp.Or(e.ByName, names[e.By]), Detail: e.Detail, RequestID: e.Request, EndedAt: timeOf(e.EndedAt), Error: e.Error}
 	}
 	return out, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
+	"github.com/open-autoglm/autoglm/node/access"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -106,7 +107,7 @@ func (r *resourceRoutes[D, S, V]) createFor(ctx context.Context, tenantName, nam
 }
 
 func (r *resourceRoutes[D, S, V]) get(ctx context.Context, tenantName, name string) (st S, err error) {
-	if ctx, err = onBehalf(ctx, tenantName); err != nil {
+	if ctx, err = r.server.onBehalf(ctx, r.noun+"s", tenantName); err != nil {
 		return st, err
 	}
 	return r.store.Get(ctx, name)
@@ -114,7 +115,10 @@ func (r *resourceRoutes[D, S, V]) get(ctx context.Context, tenantName, name stri
 
 // list returns the response bodies of a tenant's resources. Its error is a problem for the client.
 func (r *resourceRoutes[D, S, V]) list(ctx context.Context, tenantName string) ([]V, error) {
-	_, err := onBehalf(ctx, tenantName)
+	if tenantName == "" && !access.From(ctx).Operator() {
+		tenantName = tenant.From(ctx) // An empty name would select all tenants.
+	}
+	_, err := r.server.onBehalf(ctx, r.noun+"s", tenantName)
 	var all []resourceactor.Entry[S]
 	if err == nil {
 		all, err = r.store.List(ctx, tenantName)
@@ -153,7 +157,7 @@ func (r *resourceRoutes[D, S, V]) send(ctx context.Context, verb string, in reso
 func (r *resourceRoutes[D, S, V]) respond(ctx context.Context, tenantName string, st *S, err error) (*resourceOutput[V], error) {
 	own, out := ctx, new(resourceOutput[V])
 	if err == nil {
-		own, err = onBehalf(ctx, tenantName)
+		own, err = r.server.onBehalf(ctx, r.noun+"s", tenantName)
 	}
 	if err == nil {
 		out.Body, err = r.view(own, st)
@@ -164,17 +168,9 @@ func (r *resourceRoutes[D, S, V]) respond(ctx context.Context, tenantName string
 	return out, nil
 }
 
-// onBehalf is the context of a tenant whose sinks and sources the operator looks after.
-func onBehalf(ctx context.Context, name string) (context.Context, error) {
-	if name == "" {
-		return ctx, nil
-	}
-	return tenant.With(ctx, name), tenant.Check(name)
-}
-
 // changeFor does something to a tenant's sink or source, and keeps that it was done.
 func (s *Server) changeFor(ctx context.Context, act, whose, name string, do func(context.Context) error) error {
-	own, err := onBehalf(ctx, whose)
+	own, err := s.onBehalf(ctx, "resources", whose)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (s *Server) sinkRoutes(api huma.API) {
 			return r.respond(ctx, in.Tenant, &st, err)
 		})
 	huma.Register(api, huma.Operation{OperationID: "list-sinks", Method: "GET", Path: "/v1/sinks", Tags: []string{"sinks"},
-		Summary: "List sinks", Description: "Sinks of all tenants, or of one.", Errors: []int{422, 503}},
+		Summary: "List sinks", Description: "Only the operator sees those of other tenants.", Errors: []int{422, 503}},
 		func(ctx context.Context, in *listSinksInput) (*resourceOutput[wire.Sinks], error) {
 			all, err := r.list(ctx, in.Tenant)
 			return &resourceOutput[wire.Sinks]{wire.Sinks{Sinks: all}}, err

@@ -41,7 +41,7 @@ func (s *Server) sourceRoutes(mux *http.ServeMux, api huma.API) {
 		&huma.Param{Name: "tenant", In: "query", Description: "Name of the tenant whose tasks are created. Empty: your own.",
 			Schema: &huma.Schema{Type: "string"}})
 	huma.Register(api, huma.Operation{OperationID: "list-sources", Method: "GET", Path: "/v1/sources", Tags: []string{"sources"},
-		Summary: "List sources", Description: "Sources of all tenants, or of one.", Errors: []int{422, 503}},
+		Summary: "List sources", Description: "Only the operator sees those of other tenants.", Errors: []int{422, 503}},
 		func(ctx context.Context, in *listSourcesInput) (*resourceOutput[wire.Sources], error) {
 			all, err := routes.list(ctx, in.Tenant)
 			return &resourceOutput[wire.Sources]{wire.Sources{Sources: all}}, err

@@ -265,10 +265,16 @@ func (s *Server) listOf(ctx context.Context, name string, q Query) (*listOutput,
 
 // search reads a page of tasks.
 func (s *Server) search(ctx context.Context, q Query) (page Page, err error) {
+	if q.Cursor, err = s.openCursor(q.Cursor); err != nil {
+		return page, err
+	}
 	err = s.inTurn(ctx, &q, func() (err error) {
 		page, err = s.svc.Search(ctx, q)
 		return err
 	})
+	if err == nil && (q.State == task.Pending || q.State == task.Running) {
+		page.Next, err = s.sealCursor(ctx, page.Next)
+	}
 	return page, err
 }
 

@@ -21,7 +21,8 @@ const (
 	LevelBrokers      = 11 // sources and sinks of message brokers
 	LevelParams       = 12 // reasoning_effort and params of tasks and steps
 	LevelHeaders      = 13 // header_row and no_header of a table
-	LevelCurrent      = LevelHeaders
+	LevelSessions     = 14 // sessions of the dashboard
+	LevelCurrent      = LevelSessions
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

@@ -2,12 +2,12 @@
 //
 //	GET /            assets/index.html ──► assets/app.js ──► pages/NAME.js, loaded when somebody opens the page
 //	GET /assets/…    as they are embedded: ES modules and CSS, without a build step
-//	                      └──► lib/api.js ──► the public API (/v1/…), with the key in a cookie
+//	                      └──► lib/api.js ──► the public API (/v1/…), with a session
 //
 // The pages use only the public API, so they show and offer what the caller's key allows. Text of users is inserted as text, never as markup, and the
 // Content-Security-Policy allows no script, style or request other than the node's own.
 //
-// Left to others: keys and cookies (node/api/session.go).
+// Left to others: keys and sessions (node/access/session.go).
 package web
 
 import (

@@ -71,7 +71,11 @@ func (k *Key) Is(text string, now time.Time) bool {
 // Held tells whether a text with the key's id has its secret, or the one before it, and why that is not good any more at a time: who has no
 // secret of it is told nothing.
 func (k *Key) Held(text string, now time.Time) (held bool, ended string) {
-	hash := Hash(text)
+	return k.HeldHash(Hash(text), now)
+}
+
+// HeldHash is Held for the Hash of a text.
+func (k *Key) HeldHash(hash string, now time.Time) (held bool, ended string) {
 	current, before := is(hash, k.Hash), k.Before != "" && is(hash, k.Before)
 	switch {
 	case !current && !before:

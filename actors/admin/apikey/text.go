@@ -9,6 +9,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"hash/crc32"
+	"regexp"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -54,6 +55,14 @@ func ID(text string) (id string, ok bool) {
 	}
 	return head[len(mark) : len(head)-1], true
 }
+
+// IsID reports whether a text has the length of a key's id.
+func IsID(text string) bool { return len(text) == idLen }
+
+var keyPattern = regexp.MustCompile(`(` + mark + `[a-z0-9]{12}_)[\w-]+`)
+
+// Redact removes the secrets of all keys from a text.
+func Redact(text string) string { return keyPattern.ReplaceAllString(text, "${1}***") }
 
 // Meant tells whether a text was to be a key, whole or not: it begins like one.
 func Meant(text string) bool { return strings.HasPrefix(text, mark) }

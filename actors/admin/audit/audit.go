@@ -39,11 +39,12 @@ const (
 type Entry struct {
 	ID      string    `json:"id"`
 	At      time.Time `json:"at"`
-	Tenant  string    `json:"tenant"`           // of who did it
-	About   string    `json:"about,omitempty"`  // the tenant that it concerns, when that is another one
-	By      string    `json:"by"`               // id of the key
-	Remote  string    `json:"remote,omitempty"` // address
-	Act     string    `json:"act"`              // like "key.create"
+	Tenant  string    `json:"tenant"`            // of who did it
+	About   string    `json:"about,omitempty"`   // the tenant that it concerns, when that is another one
+	By      string    `json:"by"`                // id of the key
+	ByName  string    `json:"by_name,omitempty"` // name of the key; older entries have none
+	Remote  string    `json:"remote,omitempty"`  // address
+	Act     string    `json:"act"`               // like "key.create"
 	Object  string    `json:"object,omitempty"`
 	Detail  string    `json:"detail,omitempty"`
 	Request string    `json:"request,omitempty"` // id of the HTTP request

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
 	"github.com/open-autoglm/autoglm/actors/pipeline/callback"
@@ -29,6 +30,7 @@ type Options struct {
 	URLs   func() []string                                            // who is to hear of a change
 	Post   func(ctx context.Context, d callback.Delivery) error       // one try
 	Next   func(try int, err error) (wait time.Duration, giveUp bool) // after a try that failed
+	Audit  *audit.Log                                                 // records the changes of Source; nil: they are not recorded
 	Now    func() time.Time
 	Log    *slog.Logger
 }

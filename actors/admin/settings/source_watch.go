@@ -3,10 +3,13 @@ package settings
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
+	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -82,7 +85,7 @@ func (s *Settings) take(ctx context.Context, j *driver.Job, values map[string]st
 			break
 		}
 		m := Change{After: now.Number, Values: values, Source: name, Version: version, Epoch: j.Epoch, URLs: s.urls()}
-		_, err = entity.Answer[Done](s.o.Router.Ask(ctx, Key, m))
+		err = s.changeAudited(ctx, m, now.Values)
 		switch kind := fault.KindOf(err); {
 		case err == nil:
 		case kind == fault.TooLarge:
@@ -99,6 +102,31 @@ func (s *Settings) take(ctx context.Context, j *driver.Job, values map[string]st
 	s.setSource(&SourceStatus{Source: name, Version: version, At: s.o.Now().UTC()})
 	j.Succeeded()
 	return nil
+}
+
+// changeAudited makes a revision for the source. The audit log gets the keys that change, but no
+// values, because these may be secret.
+func (s *Settings) changeAudited(ctx context.Context, m Change, before map[string]string) error {
+	do := func() error {
+		_, err := entity.Answer[Done](s.o.Router.Ask(ctx, Key, m))
+		return err
+	}
+	if s.o.Audit == nil {
+		return do()
+	}
+	keys := changedKeys(before, m.Values)
+	for i, key := range keys {
+		if _, set := m.Values[key]; !set {
+			keys[i] = "-" + key
+		}
+	}
+	detail := strings.Join(keys, " ")
+	if m.Version != "" {
+		detail += ", version " + m.Version
+	}
+	entry := audit.Entry{Tenant: tenant.Default, By: "config.source", Remote: m.Source,
+		Act: "config.change", Object: "config", Detail: detail}
+	return s.o.Audit.Do(ctx, entry, do)
 }
 
 func (s *Settings) setSource(st *SourceStatus) {

@@ -56,7 +56,8 @@ type AuditEntry struct {
 	At        time.Time  `json:"at"`
 	Tenant    string     `json:"tenant" doc:"Tenant of the key that was used."`
 	About     string     `json:"about,omitempty" doc:"Tenant that was changed, if it is another one."`
-	By        string     `json:"by" doc:"Id of the key. anonymous: the node requires no keys."`
+	By        string     `json:"by" doc:"Id of the key, or anonymous (no keys required), unknown (invalid key) or config.source."`
+	ByName    string     `json:"by_name,omitempty" doc:"Name of the key."`
 	Remote    string     `json:"remote,omitempty"`
 	Act       string     `json:"act"`
 	Object    string     `json:"object,omitempty"`
@@ -83,5 +84,16 @@ type Caller struct {
 
 // SignIn asks for a session of a browser.
 type SignIn struct {
-	Key string `json:"key" minLength:"1" maxLength:"1024" doc:"API key. It is kept in a cookie that scripts cannot read."`
+	Key string `json:"key" minLength:"1" maxLength:"1024" doc:"API key. The browser does not keep it."`
+}
+
+// SignedIn answers a sign-in.
+type SignedIn struct {
+	Caller
+	Proof string `json:"proof,omitempty" doc:"Value for the header Autoglm-Session. Missing if the node requires no keys."`
+}
+
+// Ticket replaces the proof of a session in the URL of a download.
+type Ticket struct {
+	Ticket string `json:"ticket"`
 }

@@ -1,10 +1,12 @@
 // The frame of all pages: navigation, sign-in, and which page an address shows.
 
 import { h } from './lib/dom.js';
-import { problemOf, send } from './lib/api.js';
+import { problemOf } from './lib/api.js';
+import { isTemporary, proof, proofName } from './lib/credentials.js';
 import { parse, to } from './lib/route.js';
 import { refreshTimes } from './lib/format.js';
-import { caller, may, refresh } from './lib/session.js';
+import { caller, closeSession, may, openSession, refresh } from './lib/session.js';
+import { say } from './parts/dialog.js';
 import { loading, trouble } from './parts/notice.js';
 
 /** @typedef {import('./lib/route.js').Route} Route */
@@ -78,11 +80,19 @@ async function show() {
 }
 
 async function signOut() {
-  await send('DELETE', 'session');
+  try {
+    await closeSession();
+  } catch {
+    say('This browser is signed out, but the cluster did not confirm it.');
+  }
   signIn();
 }
 
+/** Counts the calls of start and signIn. A start that is no longer the latest one does nothing. */
+let turn = 0;
+
 function signIn() {
+  turn++;
   shown = '';
   nav.replaceChildren();
   nav.hidden = true;
@@ -93,7 +103,8 @@ function signIn() {
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
     try {
-      await send('POST', 'session', { key: key.value });
+      await openSession(key.value);
+      if (isTemporary()) say('No session can be stored at the moment. You are signed in until you reload this page.');
       await start();
     } catch (err) {
       errors.replaceChildren(trouble(err));
@@ -104,12 +115,15 @@ function signIn() {
 }
 
 async function start() {
+  const own = ++turn;
   try {
     await refresh();
   } catch (err) {
+    if (own !== turn) return undefined;
     if (problemOf(err).status === 401) return signIn();
     main.replaceChildren(trouble(err, start));
-    setTimeout(start, 3000);
+    if (proof() && problemOf(err).status >= 500) main.append(h('button', { type: 'button', onclick: signIn }, 'Sign in again'));
+    setTimeout(() => own === turn && start(), 3000);
     return undefined;
   }
   nav.hidden = false;
@@ -132,7 +146,8 @@ function shortcuts(event) {
 
 document.body.append(h('a', { class: 'skip', href: '#content', onclick: (/** @type {Event} */ e) => { e.preventDefault(); main.focus(); } }, 'Skip to the content'), nav, main,
   h('div', { id: 'messages', role: 'status', 'aria-live': 'polite' }));
-addEventListener('hashchange', show);
+addEventListener('hashchange', () => nav.hidden || show());
+addEventListener('storage', (event) => event.key === proofName() && location.reload()); // Another tab signed in or out.
 addEventListener('keydown', shortcuts);
 addEventListener('signed-out', () => { if (!nav.hidden && !caller().open) signIn(); });
 setInterval(() => refreshTimes(document), 10_000);

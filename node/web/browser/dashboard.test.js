@@ -59,7 +59,47 @@ test('a browser signs in with a key', async () => {
   await page.getByLabel('API key').fill(given.key);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('heading', { name: 'Overview' }).waitFor();
-  assert.equal(await page.evaluate(() => document.cookie), '', 'scripts cannot read the key');
+  assert.equal(await page.evaluate(() => document.cookie), '', 'scripts cannot read the cookie');
+  assert.ok(!JSON.stringify(await page.context().storageState()).includes(given.key.slice(-20)), 'the browser does not keep the key');
+  await open('#/audit');
+  await page.getByRole('row', { name: /refused sign-in default invalid key/ }).waitFor();
+});
+
+/** @param {import('playwright-core').Page} p @param {string} url */
+async function signIn(p, url) {
+  await p.goto(url);
+  await p.getByLabel('API key').fill(given.key);
+  await p.getByRole('button', { name: 'Sign in' }).click();
+  await p.getByRole('heading', { name: 'Overview' }).waitFor();
+}
+
+test('tabs share a session, two nodes of a host do not, and a sign-out ends it on all nodes', async () => {
+  const first = await newPage();
+  const context = first.context();
+  await context.addCookies([{ name: 'autoglm_key', value: given.key, url: base, httpOnly: true, sameSite: 'Strict' }]);
+  await signIn(first, base);
+  const [cookie, ...others] = await context.cookies();
+  assert.match(cookie.name, /^autoglm_session_/);
+  assert.deepEqual(others, [], 'the cookie of an older version is removed');
+  const proof = await first.evaluate(() => Object.values(localStorage)[0]);
+  const Cookie = `${cookie.name}=${cookie.value}`;
+  const status = async (headers) => (await fetch(`${given.urls[2]}/v1/whoami`, { headers })).status;
+  assert.equal(await status({ Cookie }), 401, 'what another port receives is useless');
+  assert.equal(await status({ Cookie, 'Autoglm-Session': proof }), 200);
+
+  const [tab, otherNode] = [await context.newPage(), await context.newPage()];
+  await signIn(otherNode, given.urls[1]);
+  await first.reload();
+  await tab.goto(base);
+  for (const p of [first, tab]) await p.getByRole('heading', { name: 'Overview' }).waitFor();
+
+  await first.getByRole('button', { name: 'Sign out' }).click();
+  for (const p of [first, tab]) await p.getByLabel('API key').waitFor();
+  assert.equal(await status({ Cookie, 'Autoglm-Session': proof }), 401);
+  assert.equal((await context.cookies()).length, 1);
+  await otherNode.reload();
+  await otherNode.getByRole('heading', { name: 'Overview' }).waitFor();
+  await context.close();
 });
 
 test('an id finds its task', async () => {
@@ -118,6 +158,20 @@ test('a dropped CSV file becomes a table with answers', async () => {
   const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'CSV' }).click()]);
   const text = readFileSync(await download.path(), 'utf8');
   assert.match(text, /José;Zürich;Hello José/);
+});
+
+test('while no session can be stored, a page works with the key until it is reloaded', async () => {
+  const p = await newPage();
+  await p.route('**/v1/session', (route) => route.fulfill({ status: 503, json: { detail: 'a shard has no owner' } }));
+  await signIn(p, base);
+  assert.deepEqual(await p.context().storageState(), { cookies: [], origins: [] });
+  await p.goto(`${base}/#/batches/${(await api('GET', 'batches')).data[0].id}`);
+  const [download] = await Promise.all([p.waitForEvent('download'), p.getByRole('link', { name: 'CSV' }).click()]);
+  assert.match(download.suggestedFilename(), /\.csv$/);
+  assert.match(readFileSync(await download.path(), 'utf8'), /José;Zürich;Hello José/);
+  await p.reload();
+  await p.getByLabel('API key').waitFor();
+  await p.context().close();
 });
 
 test('a prompt is answered in the playground', async () => {
@@ -179,7 +233,7 @@ test('a new key is shown once, works, and can be revoked', async () => {
   await row.getByText('revoked').waitFor();
   assert.equal((await whoami()).status, 401);
   await open('#/audit?tenant=acme');
-  await page.getByRole('row', { name: /key\.revoke night-import/ }).waitFor();
+  await page.getByRole('row', { name: /key\.revoke night-import acme root/ }).waitFor();
 });
 
 test('a source is created, shows its error, and is paused and deleted', async () => {

@@ -1,5 +1,7 @@
 // Requests to the public API of the node that served the page.
 
+import { credentialHeaders } from './credentials.js';
+
 /** @typedef {Record<string, string | number | boolean | undefined>} Query */
 
 /** Problem is an error that the node explained, or that the connection had. */
@@ -41,7 +43,7 @@ export function address(path, query = {}) {
  */
 export async function request(method, path, o = {}) {
   /** @type {Record<string, string>} */
-  const headers = { ...o.headers };
+  const headers = { ...credentialHeaders(), ...o.headers };
   if (o.body !== undefined) headers['Content-Type'] = 'application/json';
   const late = AbortSignal.timeout(o.timeout ?? 60_000);
   /** @type {Response} */
@@ -126,6 +128,7 @@ export function upload(file, progress) {
       else reject(await refusal(new Response(request.responseText, { status: request.status })));
     });
     request.open('POST', address('files'));
+    for (const [name, value] of Object.entries(credentialHeaders())) request.setRequestHeader(name, value);
     request.send(form);
   });
 }

@@ -1,6 +1,7 @@
 // Who is signed in, and what their key allows. The node checks it again; pages only leave out what it would refuse.
 
-import { get } from './api.js';
+import { get, problemOf, send } from './api.js';
+import { keep } from './credentials.js';
 
 /** @typedef {{ open?: boolean, key?: string, name?: string, tenant: string, role: string }} Caller */
 
@@ -10,6 +11,31 @@ const ranks = ['read', 'submit', 'admin'];
 let who = { tenant: '', role: '' };
 
 export const caller = () => who;
+
+/**
+ * Exchanges a key for a session. If the cluster cannot store one, the page uses the key until it is
+ * reloaded: the operator needs the dashboard most during an outage or an upgrade.
+ * @param {string} key
+ */
+export async function openSession(key) {
+  try {
+    const { proof } = await send('POST', 'session', { key });
+    if (keep({ proof })) return;
+  } catch (err) {
+    const { status } = problemOf(err);
+    if (status !== 409 && status < 500) throw err;
+  }
+  keep({ key: key.trim() });
+}
+
+/** Ends the session. The proof is deleted even if the node cannot be reached. */
+export async function closeSession() {
+  try {
+    await send('DELETE', 'session');
+  } finally {
+    keep({});
+  }
+}
 
 export async function refresh() {
   who = await get('whoami');

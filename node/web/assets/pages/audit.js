@@ -10,15 +10,20 @@ import { may } from '../lib/session.js';
 import { dataTable } from '../parts/data-table.js';
 import { empty, loading, trouble } from '../parts/notice.js';
 
-/** @typedef {{ id: string, at: string, tenant: string, about?: string, by: string, remote?: string, act: string, object?: string, detail?: string, ended_at?: string, error?: string }} Entry */
+/**
+ * @typedef {{ id: string, at: string, tenant: string, about?: string, by: string, by_name?: string,
+ *   remote?: string, act: string, object?: string, detail?: string, ended_at?: string,
+ *   error?: string }} Entry
+ */
+
+/** @type {Record<string, string | undefined>} what is shown for authors that are no keys */
+const authors = { anonymous: 'no key', unknown: 'invalid key', 'config.source': 'configuration centre' };
 
 const pageSize = 50;
 
 class Audit extends AdminPage {
   /** @type {Entry[]} */
   #entries = [];
-  /** @type {Map<string, string>} names of keys, by id */
-  #names = new Map();
   #pages = 1;
   #body = h('div', {}, loading());
   #next = h('div', { class: 'more' });
@@ -28,7 +33,7 @@ class Audit extends AdminPage {
       { title: 'Action', cell: (e) => e.act },
       { title: 'On', cell: (e) => this.#object(e), class: 'wraps' },
       { title: 'Tenant', cell: (e) => e.about || e.tenant },
-      { title: 'By', cell: (e) => (e.by === 'anonymous' ? h('span', { class: 'faint' }, 'no key') : h('span', { title: `Key ${e.by} of the tenant ${e.tenant}` }, this.#names.get(e.by) ?? e.by)) },
+      { title: 'By', cell: author },
       { title: 'From', cell: (e) => e.remote ?? '', class: 'wide-only' },
       { title: 'Result', cell: (e) => (e.error ? h('span', { class: 'state failed' }, '✕ ', e.error) : e.ended_at ? h('span', { class: 'state completed' }, '✓ done') : h('span', { class: 'state pending', title: 'It was interrupted, but may have been carried out.' }, '◷ unknown')), class: 'wraps' },
     ],
@@ -50,7 +55,6 @@ class Audit extends AdminPage {
   /** @param {AbortSignal} [signal] @param {boolean} [next] */
   async #load(signal, next = false) {
     const tenant = this.route.query.get('tenant') ?? '';
-    if (!this.#names.size) for (const k of (await get('keys', { limit: 1000 }, signal)).keys) this.#names.set(k.id, k.name);
     const page = await get('audit', { tenant, limit: pageSize, after: next ? this.#entries.at(-1)?.id : undefined }, signal);
     if (next) this.#pages++;
     this.#entries = next ? [...this.#entries, ...page.entries] : page.entries;
@@ -65,7 +69,7 @@ class Audit extends AdminPage {
 
   /** What was changed. The details of a key begin with its name, and its id says nothing to people. @param {Entry} e */
   #object(e) {
-    const name = this.#names.get(e.object ?? '') ?? e.object ?? '';
+    const name = e.object ?? '';
     if (e.act.startsWith('key.') && e.detail) return h('span', { title: e.object }, e.detail);
     return [name, e.detail && h('span', { class: 'faint' }, ` ${e.detail}`)];
   }
@@ -77,6 +81,12 @@ class Audit extends AdminPage {
       this.#next.replaceChildren(trouble(err, () => this.#older()));
     }
   }
+}
+
+/** @param {Entry} e */
+function author(e) {
+  if (authors[e.by]) return h('span', { class: 'faint' }, authors[e.by]);
+  return h('span', { title: `Key ${e.by} of the tenant ${e.tenant}` }, e.by_name ?? e.by);
 }
 
 customElements.define('ag-page-audit', Audit);

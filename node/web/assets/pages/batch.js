@@ -1,12 +1,13 @@
 // One batch: how far it is, its rows with their answers, what failed and why, and its output in any format.
 
 import { fill, h } from '../lib/dom.js';
-import { address, at, get, lines, send } from '../lib/api.js';
+import { at, get, lines, send } from '../lib/api.js';
 import { compact, cost, count, duration, state, when } from '../lib/format.js';
 import { poll } from '../lib/live.js';
 import { facts, heading, section } from '../lib/page.js';
 import { go, to } from '../lib/route.js';
 import { may } from '../lib/session.js';
+import { downloadLink } from '../parts/download.js';
 import { dataTable } from '../parts/data-table.js';
 import { ask, say } from '../parts/dialog.js';
 import { copyButton, empty, loading, trouble } from '../parts/notice.js';
@@ -112,7 +113,8 @@ export class BatchView extends HTMLElement {
       b.errors.data.slice(0, 10).map((e) => h('p', {}, `${e.line ? `Line ${e.line}: ` : ''}${e.message}`))),
       Boolean(b.warnings) && this.#warning(b.warnings ?? 0));
     fill(this.#facts, facts(pairs));
-    fill(this.#downloads, done > 0 && ['Download: ', formats.map(([format, text]) => h('a', { class: 'button', href: address(`${at('batches', b.id)}/content`, { format }), download: '' }, text ?? '')),
+    fill(this.#downloads, done > 0 && ['Download: ',
+      formats.map(([format, text]) => downloadLink(text ?? '', ['batches', b.id, 'content'], { format })),
       !ended(b) && h('span', { class: 'faint' }, 'with the answers so far')].flat());
   }
 
