@@ -286,7 +286,10 @@ func TestAnOlderNode(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 1, st.Current().Number)
 	s.nodes.Move(2)
-	s.set(0, "a", "2")
+	s.until("the older node no longer owns the entity", func() bool { // Move does not wait for that.
+		_, err := s.all[0].Edit(t.Context(), settings.Edit{Set: map[string]string{"a": "2"}})
+		return err == nil
+	})
 	s.until("the others follow", func() bool { return s.all[0].Applied().Revision == 2 && s.all[2].Applied().Revision == 2 })
 }
 
