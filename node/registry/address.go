@@ -191,7 +191,7 @@ func secretsOf(scheme string) string {
 	if scheme == Consul {
 		return "token_env=VARIABLE or token_file=FILE, like consul://HOST/SERVICE?token_env=CONSUL_TOKEN"
 	}
-	return "user=NAME and password_env=VARIABLE or password_file=FILE, like etcd://HOST/PREFIX?user=autoglm&password_env=ETCD_PASSWORD"
+	return "user=NAME and password_env=VARIABLE or password_file=FILE, like " + scheme + "://HOST/PATH?user=autoglm&password_env=PASSWORD"
 }
 
 func invalid(address, format string, args ...any) *fault.Error {

@@ -89,7 +89,7 @@ func (c *consul) Put(ctx context.Context, i Instance) error {
 	c.id = c.a.Path + "-" + i.Name
 	err := c.client.Agent().ServiceRegisterOpts(&api.AgentServiceRegistration{ID: c.id, Name: c.a.Path, Address: host, Port: port, Tags: []string{i.Role, i.Health}, Meta: i.meta(),
 		Check: &api.AgentServiceCheck{CheckID: "autoglm:" + c.id, Name: "Open-AutoGLM node " + i.Name, TTL: Lifetime.String(), Status: status, DeregisterCriticalServiceAfter: consulForget.String()},
-	}, api.ServiceRegisterOpts{ReplaceExistingChecks: true}.WithContext(ctx))
+	}, api.ServiceRegisterOpts{}.WithContext(ctx)) // ReplaceExistingChecks would end the maintenance mode
 	if err == nil {
 		err = renew()
 	}
@@ -130,22 +130,50 @@ func (c *consul) Remove(ctx context.Context) error {
 	return c.failed("registry.remove", err)
 }
 
-// Instances returns those whose check has not expired.
+// Instances returns the nodes without a critical check. The check of a node is critical when it has
+// expired, and the maintenance mode adds a critical check.
 func (c *consul) Instances(ctx context.Context) ([]Instance, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	entries, _, err := c.client.Health().Service(c.a.Path, "", false, (&api.QueryOptions{}).WithContext(ctx))
+	query := (&api.QueryOptions{}).WithContext(ctx)
+	entries, _, err := c.client.Health().Service(c.a.Path, "", false, query)
 	if err != nil {
 		return nil, c.failed("registry.instances", err)
 	}
+	if len(entries) == 0 {
+		return nil, c.checkListRights(query)
+	}
+	critical := func(check *api.HealthCheck) bool { return check.Status == api.HealthCritical }
 	var all []Instance
 	for _, e := range entries[:min(len(entries), instancesMax)] {
-		if i, ok := instanceOf(e.Service.Meta); ok && e.Checks.AggregatedStatus() != api.HealthCritical {
+		if i, ok := instanceOf(e.Service.Meta); ok && !slices.ContainsFunc(e.Checks, critical) {
 			all = append(all, i)
 		}
 	}
 	slices.SortFunc(all, byName)
 	return all, nil
+}
+
+// checkListRights returns an error if the token may not list the service. Consul removes from a
+// list what a token may not read. Only some versions report that, and not to anonymous clients.
+func (c *consul) checkListRights(query *api.QueryOptions) error {
+	const op = "registry.instances"
+	var missing []string
+	// Consul refuses this request without the right to the service, also if there is no such entry.
+	if _, _, err := c.client.ConfigEntries().Get(api.ServiceDefaults, c.a.Path, query); consulForbids(err) {
+		missing = append(missing, consulReadRule("service", c.a.Path))
+	}
+	nodes, _, err := c.client.Catalog().Nodes(query)
+	if err != nil {
+		return c.failed(op, err)
+	}
+	if len(nodes) == 0 { // the catalog always contains Consul's own servers
+		missing = append(missing, consulReadRule("node_prefix", ""))
+	}
+	if len(missing) > 0 {
+		return consulLacks(op, c.a, "list the service", missing...)
+	}
+	return nil
 }
 
 func byName(a, b Instance) int { return cmp.Compare(a.Name, b.Name) }
@@ -159,9 +187,24 @@ func (c *consul) String() string { return c.a.String() }
 func (c *consul) failed(op string, err error) error { return consulFailed(op, c.a, err) }
 
 func consulFailed(op string, a Address, err error) error {
-	var status api.StatusError
-	if errors.As(err, &status) && status.Code == http.StatusForbidden {
-		return fault.New(fault.Refused, op, a.String(), "%s", strings.TrimSpace(status.Body)).WithRemedy("use %s of a token that may do this", secretsOf(Consul))
+	if status, ok := errors.AsType[api.StatusError](err); ok && consulForbids(err) {
+		return fault.New(fault.Refused, op, a.String(), "%s", strings.TrimSpace(status.Body)).
+			WithRemedy("name a token with the rights in docs/discovery.md: %s", secretsOf(Consul))
 	}
 	return unavailable(op, a, err)
+}
+
+func consulForbids(err error) bool {
+	status, ok := errors.AsType[api.StatusError](err)
+	return ok && status.Code == http.StatusForbidden
+}
+
+func consulReadRule(resource, name string) string {
+	return resource + " " + strconv.Quote(name) + ` { policy = "read" }`
+}
+
+// consulLacks is the error for a token whose policy lacks the given rules.
+func consulLacks(op string, a Address, action string, rules ...string) error {
+	return fault.New(fault.Refused, op, a.String(), "the token lacks the right to %s", action).
+		WithRemedy("add %s to its policy, or name another token with token_env or token_file", strings.Join(rules, " and "))
 }

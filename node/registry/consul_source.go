@@ -47,7 +47,26 @@ func (c *consulSource) read(ctx context.Context) (map[string]string, string, err
 		}
 		all[name], newest = string(p.Value), max(newest, p.ModifyIndex)
 	}
+	if len(all) == 0 {
+		return nil, "", c.checkReadRights(ctx)
+	}
 	return all, strconv.FormatUint(newest, 10), nil
+}
+
+// checkReadRights returns an error if the token may not read the path. Consul removes such keys
+// from a list without an error, but refuses a request for one key, also if the key does not exist.
+func (c *consulSource) checkReadRights(ctx context.Context) error {
+	for _, key := range []string{c.a.Path, c.a.Path + "/"} {
+		_, _, err := c.client.KV().Get(key, (&api.QueryOptions{}).WithContext(ctx))
+		if consulForbids(err) {
+			return consulLacks("registry.source", c.a, "read the key "+key, consulReadRule("key", c.a.Path),
+				consulReadRule("key_prefix", c.a.Path+"/"))
+		}
+		if err != nil {
+			return consulFailed("registry.source", c.a, err)
+		}
+	}
+	return nil
 }
 
 // Close ends idle connections.

@@ -32,7 +32,7 @@ type etcd struct {
 }
 
 func openEtcd(a Address) (*etcd, error) {
-	c, err := newEtcdConn(a)
+	c, err := newEtcdConn(a, "read the prefix "+a.Path+"/ (nodes also write it)")
 	if err != nil {
 		return nil, err
 	}
@@ -120,12 +120,13 @@ func (e *etcd) Instances(ctx context.Context) ([]Instance, error) {
 type etcdConn struct {
 	a      Address
 	config clientv3.Config
+	rights string // what the user must be allowed to do, for errors
 
 	opening sync.Mutex
 	open    *clientv3.Client // nil before the first use
 }
 
-func newEtcdConn(a Address) (*etcdConn, error) {
+func newEtcdConn(a Address, rights string) (*etcdConn, error) {
 	secure, err := a.tls()
 	if err != nil {
 		return nil, err
@@ -142,7 +143,8 @@ func newEtcdConn(a Address) (*etcdConn, error) {
 	for i := range hosts {
 		hosts[i] = scheme + hosts[i]
 	}
-	return &etcdConn{a: a, config: clientv3.Config{Endpoints: hosts, DialTimeout: callTimeout, TLS: secure, Username: a.option("user"), Password: password,
+	return &etcdConn{a: a, rights: rights, config: clientv3.Config{
+		Endpoints: hosts, DialTimeout: callTimeout, TLS: secure, Username: a.option("user"), Password: password,
 		DialKeepAliveTime: callTimeout, DialKeepAliveTimeout: callTimeout, // a connection that is cut without a word is noticed
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: callTimeout,
 			Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: reconnectMax}}), grpc.WithChainUnaryInterceptor(failSoon)},
@@ -189,7 +191,7 @@ func (e *etcdConn) failed(op string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, rpctypes.ErrAuthFailed), errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, rpctypes.ErrUserEmpty):
-		return fault.New(fault.Refused, op, e.a.String(), "%w", err).WithRemedy("use %s of a user who may read and write %s", secretsOf(Etcd), e.a.Path)
+		return fault.New(fault.Refused, op, e.a.String(), "%w", err).WithRemedy("name a user who may %s: %s", e.rights, secretsOf(Etcd))
 	}
 	return unavailable(op, e.a, err)
 }

@@ -15,7 +15,7 @@ type etcdSource struct {
 }
 
 func openEtcdSource(a Address) (*etcdSource, error) {
-	c, err := newEtcdConn(a)
+	c, err := newEtcdConn(a, "read the key "+a.Path+" and the prefix "+a.Path+"/")
 	if err != nil {
 		return nil, err
 	}
@@ -54,9 +54,22 @@ func (e *etcdSource) read(ctx context.Context) (map[string]string, string, error
 func (e *etcdSource) wait(ctx context.Context, c *clientv3.Client) {
 	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), checkEvery)
 	defer cancel()
-	end := clientv3.GetPrefixRangeEnd(e.a.Path + "/")
-	for r := range c.Watch(ctx, e.a.Path, clientv3.WithRange(end), clientv3.WithRev(e.revision+1)) {
-		if len(r.Events) > 0 || r.Err() != nil {
+	// One range from the path to the end of the prefix would also contain keys such as PATH-old,
+	// and etcd refuses a watch unless the user may read its whole range.
+	from := clientv3.WithRev(e.revision + 1)
+	document, keys := c.Watch(ctx, e.a.Path, from), c.Watch(ctx, e.a.Path+"/", from, clientv3.WithPrefix())
+	for {
+		var r clientv3.WatchResponse
+		var open bool
+		select {
+		case r, open = <-document:
+		case r, open = <-keys:
+		}
+		switch {
+		case len(r.Events) > 0 || r.CompactRevision != 0:
+			return
+		case !open || r.Err() != nil:
+			pause(ctx, pollEvery) // without a watch, the source is polled
 			return
 		}
 	}

@@ -136,6 +136,7 @@ const (
 	nacosAnswerMax  = 4 << 20                 // bytes
 	nacosTokenShare = 0.8                     // of its lifetime, after which a token is renewed
 	nacosNoConfig   = "config data not exist" // what version 1 says of a data id that does not exist
+	nacosNotFound   = 20004                   // the code of version 3 for that, with status 200
 )
 
 // nacosConn speaks Nacos' HTTP API. docs/DEPENDENCIES.md says why the SDK is not used.
@@ -290,10 +291,10 @@ func (c *nacosConn) read(status int, b []byte, out any) error {
 	switch {
 	case status == http.StatusNotFound && !isWrapped && text != nacosNoConfig, status == http.StatusGone:
 		return errNoRoute
-	case status == http.StatusNotFound:
+	case status == http.StatusNotFound, isWrapped && *wrapped.Code == nacosNotFound:
 		return c.fail(fault.NotFound, errors.New(text))
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		return c.fail(fault.Refused, errors.New(text)).WithRemedy("use %s", secretsOf(Nacos))
+		return c.fail(fault.Refused, errors.New(text)).WithRemedy("name a user with the rights in docs/discovery.md: %s", secretsOf(Nacos))
 	case status != http.StatusOK || isWrapped && *wrapped.Code != 0:
 		return c.fail(fault.Unavailable, errors.New(text))
 	case out == nil:

@@ -81,6 +81,20 @@ func OpenSource(address string) (*Source, error) {
 // String names the source, without options and secrets.
 func (s *Source) String() string { return s.name }
 
+// Read returns the values that the source has now. Its errors are those of Watch.
+func (s *Source) Read(ctx context.Context) (map[string]string, error) {
+	r, err := s.open()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	entries, _, err := r.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.valuesOf(entries)
+}
+
 // Watch calls changed with all values at first, and after each change. It returns when the source cannot be read, or has nothing at all: that is
 // what a server has that lost its data, so it does not mean that all settings are to be reset.
 func (s *Source) Watch(ctx context.Context, changed func(values map[string]string, version string) error) error {

@@ -2,6 +2,7 @@ package registrytest
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -15,13 +16,14 @@ import (
 // Consul is a fake of a Consul agent: the routes for services, their checks and the KV store, as its HTTP API documents them.
 type Consul struct {
 	Addr  string // host:port
-	Token string // that requests need; "": none
+	Token string // has all rights, and switches ACLs on; "": requests need no token
 
 	mu       sync.Mutex
 	index    uint64
 	changed  chan struct{}
 	services map[string]*consulService // by id
 	kv       map[string]consulPair
+	policies map[string]string // rules by name; a token has the name of its policy
 }
 
 type consulService struct {
@@ -30,6 +32,8 @@ type consulService struct {
 	Tags              []string
 	Meta              map[string]string
 	Check             struct{ CheckID, Status, TTL, DeregisterCriticalServiceAfter string }
+
+	maintenance bool
 }
 
 type consulPair struct {
@@ -41,19 +45,20 @@ type consulPair struct {
 // StartConsul starts one on loopback.
 func StartConsul(t testing.TB) *Consul {
 	c := &Consul{index: 1, changed: make(chan struct{}), services: map[string]*consulService{}, kv: map[string]consulPair{}}
+	c.policies = map[string]string{}
 	mux := http.NewServeMux()
+	mux.HandleFunc("PUT /v1/acl/policy", c.createPolicy)
+	mux.HandleFunc("PUT /v1/acl/token", c.createToken)
+	mux.HandleFunc("GET /v1/catalog/nodes", c.nodes)
+	mux.HandleFunc("GET /v1/config/service-defaults/{name}", c.serviceDefaults)
+	mux.HandleFunc("PUT /v1/agent/service/maintenance/{id}", c.setMaintenance)
+	mux.HandleFunc("PUT /v1/kv/{key...}", c.put)
 	mux.HandleFunc("PUT /v1/agent/service/register", c.register)
 	mux.HandleFunc("PUT /v1/agent/service/deregister/{id}", c.deregister)
 	mux.HandleFunc("PUT /v1/agent/check/update/{id}", c.renew)
 	mux.HandleFunc("GET /v1/health/service/{name}", c.health)
 	mux.HandleFunc("GET /v1/kv/{key...}", c.list)
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("X-Consul-Token") != c.Token {
-			http.Error(w, "Permission denied", http.StatusForbidden)
-			return
-		}
-		mux.ServeHTTP(w, r)
-	}))
+	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	c.Addr = s.Listener.Addr().String()
 	return c
@@ -67,7 +72,39 @@ func (c *Consul) register(w http.ResponseWriter, r *http.Request) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.refuses(w, r, "service", s.Name, "write") {
+		return
+	}
+	if old := c.services[s.ID]; old != nil && !r.URL.Query().Has("replace-existing-checks") {
+		s.maintenance = old.maintenance
+	}
 	c.services[s.ID] = &s
+}
+
+func (c *Consul) setMaintenance(_ http.ResponseWriter, r *http.Request) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.services[r.PathValue("id")]; s != nil {
+		s.maintenance = r.URL.Query().Get("enable") == "true"
+	}
+}
+
+func (c *Consul) nodes(w http.ResponseWriter, r *http.Request) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := []map[string]string{}
+	if c.allows(r, "node", consulNode, "read") {
+		all = append(all, map[string]string{"Node": consulNode})
+	}
+	_ = json.NewEncoder(w).Encode(all)
+}
+
+func (c *Consul) serviceDefaults(w http.ResponseWriter, r *http.Request) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.refuses(w, r, "service", r.PathValue("name"), "read") {
+		http.Error(w, "Config entry not found", http.StatusNotFound)
+	}
 }
 
 func (c *Consul) deregister(w http.ResponseWriter, r *http.Request) {
@@ -102,9 +139,13 @@ func (c *Consul) health(w http.ResponseWriter, r *http.Request) {
 	defer c.mu.Unlock()
 	all := []map[string]any{}
 	for _, s := range c.services {
-		if s.Name == r.PathValue("name") {
+		if s.Name == r.PathValue("name") && c.allows(r, "service", s.Name, "read") && c.allows(r, "node", consulNode, "read") {
+			checks := []map[string]any{{"CheckID": s.Check.CheckID, "Status": s.Check.Status}}
+			if s.maintenance {
+				checks = append(checks, map[string]any{"CheckID": "_service_maintenance:" + s.ID, "Status": "critical"})
+			}
 			all = append(all, map[string]any{"Service": map[string]any{"ID": s.ID, "Service": s.Name, "Address": s.Address, "Port": s.Port, "Tags": s.Tags, "Meta": s.Meta},
-				"Checks": []map[string]any{{"CheckID": s.Check.CheckID, "Status": s.Check.Status}}})
+				"Checks": checks})
 		}
 	}
 	_ = json.NewEncoder(w).Encode(all)
@@ -141,6 +182,12 @@ func (c *Consul) Put(key, value string) {
 	c.change(func() { c.kv[key] = consulPair{key, []byte(value), c.index} })
 }
 
+func (c *Consul) put(w http.ResponseWriter, r *http.Request) {
+	value, _ := io.ReadAll(r.Body)
+	c.Put(r.PathValue("key"), string(value))
+	_ = json.NewEncoder(w).Encode(true)
+}
+
 // Delete removes a key.
 func (c *Consul) Delete(key string) { c.change(func() { delete(c.kv, key) }) }
 
@@ -153,17 +200,23 @@ func (c *Consul) change(f func()) {
 	c.changed = make(chan struct{})
 }
 
-// list is a blocking query.
+// list is a blocking query. It leaves out the keys that the token may not read, but refuses a
+// request for a single one of them.
 func (c *Consul) list(w http.ResponseWriter, r *http.Request) {
 	after, _ := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	wait, _ := time.ParseDuration(r.URL.Query().Get("wait"))
 	until := time.After(wait)
+	path, recurse := r.PathValue("key"), r.URL.Query().Has("recurse")
 	for {
 		c.mu.Lock()
+		if !recurse && c.refuses(w, r, "key", path, "read") {
+			c.mu.Unlock()
+			return
+		}
 		index, changed := c.index, c.changed
 		pairs := []consulPair{}
 		for key, p := range c.kv {
-			if strings.HasPrefix(key, r.PathValue("key")) {
+			if (key == path || recurse && strings.HasPrefix(key, path)) && c.allows(r, "key", key, "read") {
 				pairs = append(pairs, p)
 			}
 		}

@@ -129,9 +129,8 @@ func (n *Nacos) config(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !ok && n.old:
 		http.Error(w, "config data not exist", http.StatusNotFound)
-	case !ok:
-		w.WriteHeader(http.StatusNotFound)
-		_ = json.NewEncoder(w).Encode(map[string]any{"code": 20004, "message": "resource not found", "data": "config data not exist"})
+	case !ok: // with status 200
+		_ = json.NewEncoder(w).Encode(map[string]any{"code": 20004, "message": "resource not found", "data": nil})
 	case n.old:
 		n.answer(w, text)
 	default:
