@@ -115,11 +115,12 @@ func TestDeploySystemd(t *testing.T) {
 func TestDeploySystemdForGPUs(t *testing.T) {
 	u := readUnit(t)
 	want := map[string][]string{}
-	for _, key := range []string{"Service.PrivateDevices", "Service.MemoryDenyWriteExecute"} {
+	for _, key := range []string{"Service.PrivateDevices", "Service.ProtectClock", "Service.MemoryDenyWriteExecute"} {
 		require.Equal(t, []string{"yes"}, u[key], "else the drop-in is not needed")
 		want[key] = []string{"no"}
 	}
 	require.Equal(t, want, readUnitFile(t, "gpu.conf"))
+	require.Equal(t, []string{""}, u["Service.CapabilityBoundingSet"], "without ProtectClock, this protects the clock")
 	readme := string(readDeploy(t, "systemd", "README.md"))
 	require.Contains(t, readme, "/etc/systemd/system/autoglm.service.d/gpu.conf")
 	require.Contains(t, readme, "ReadWritePaths=")

@@ -86,7 +86,8 @@ spec:
             # The address, not the pod's name: DNS may not have the name yet when the pod starts. Gossip tells of a new one.
             - name: AUTOGLM_CLUSTER_ADVERTISE
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            # Kubernetes 1.35 puts its node's zone on a pod; 1.33 does with the feature gate PodTopologyLabelsAdmission.
+            # Kubernetes 1.35 puts its node's zone on a pod. Version 1.34 does that with the feature
+            # gate PodTopologyLabelsAdmission.
             # Elsewhere this is empty, and replicas are placed without regard to zones.
             - name: AUTOGLM_CLUSTER_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}

@@ -11,6 +11,18 @@ groups:
           summary: 'Node {{ $labels.instance }} does not answer'
           description: 'Prometheus cannot read the metrics of node {{ $labels.instance }}. With three nodes, the others continue.'
           runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmnodedown
+      # The first part finds a job that has lost its targets in the last day, the second one that no
+      # job has any. With several clusters, add `or absent(up{job="NAME"})` for each of their jobs.
+      - alert: AutoglmNoTargets
+        expr: >-
+          (group by (job) (last_over_time(up{job=~"autoglm.*"}[1d])) unless group by (job) (up{job=~"autoglm.*"}))
+          or on () label_replace(absent(up{job=~"autoglm.*"}), "job", "autoglm", "", "")
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Job {{ $labels.job }} has no targets'
+          description: 'Prometheus knows no node of {{ $labels.job }}, so no other alert can fire for this cluster.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmnotargets
       - alert: AutoglmProcessorHigh
         expr: 'rate(process_cpu_seconds_total{job=~"autoglm.*"}[5m]) / go_sched_gomaxprocs_threads{job=~"autoglm.*"} > 0.75'
         for: 10m

@@ -127,7 +127,13 @@ func TestAlertsFire(t *testing.T) {
 	require.Len(t, cases, len(checked), "testdata/alerts.yaml has a case of an alert that does not exist")
 	at, err := filepath.Abs(rulesAt)
 	require.NoError(t, err)
-	b, err := json.Marshal(object{"rule_files": []string{at}, "evaluation_interval": "1m", "tests": []object{{"interval": "1m", "input_series": input, "promql_expr_test": tests}}}) // which is YAML, too
+	neverFound := object{ // a Prometheus that has never had a target of any cluster
+		"interval": "1m", "input_series": []object{{"series": `up{job="other"}`, "values": "1x20"}},
+		"promql_expr_test": []object{{"expr": `group by (alertname, job) (ALERTS{alertstate="firing"})`, "eval_time": "10m",
+			"exp_samples": []object{{"labels": `{alertname="AutoglmNoTargets",job="autoglm"}`, "value": 1}}}},
+	}
+	groups := []object{{"interval": "1m", "input_series": input, "promql_expr_test": tests}, neverFound}
+	b, err := json.Marshal(object{"rule_files": []string{at}, "evaluation_interval": "1m", "tests": groups}) // which is YAML, too
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "alerts_test.yaml")
 	require.NoError(t, os.WriteFile(file, b, 0o600))

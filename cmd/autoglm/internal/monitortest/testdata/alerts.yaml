@@ -5,6 +5,13 @@ AutoglmNodeDown:
     'up{job="autoglm",instance="a"}': 0x600
   quiet:
     'up{job="autoglm",instance="a"}': 1x600
+AutoglmNoTargets:
+  at: 15m
+  fires:
+    'up{job="autoglm",instance="a"}': 1 1 1 stale
+  quiet:
+    'up{job="autoglm",instance="a"}': 1 1 1 stale
+    'up{job="autoglm",instance="b"}': 1x600
 AutoglmProcessorHigh:
   at: 30m
   fires:
