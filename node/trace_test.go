@@ -173,3 +173,18 @@ func TestSpans(t *testing.T) {
 	require.Equal(t, asked{parent: parent}, <-heard)
 	require.Empty(t, spans)
 }
+
+// TestSpanOfATool checks the kinds that OpenTelemetry's conventions for generative AI specify.
+func TestSpanOfATool(t *testing.T) {
+	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
+	t.Cleanup(shop.Close)
+	spans := make(ended, 100)
+	c := testConfig(t)
+	c.Engines, c.Tools.AllowedNets = []EngineConfig{{URL: EngineEcho, Models: []string{"m"}}}, []string{"127.0.0.1"}
+	n := boot(t, c, WithTracer(trace.NewTracer(spans)))
+	spec := map[string]any{"prompt": "x", "model": "m", "steps": []any{map[string]any{"http": map[string]any{"url": shop.URL}}}}
+	require.Equal(t, http.StatusCreated, call(t, n, "POST", "/v1/tasks", spec, nil).StatusCode)
+	got := drawn(spans.until(t, map[string]int{"task": 1, "chat m": 1, "execute_tool http": 1}))
+	require.Contains(t, got, "chat m (client)")
+	require.Contains(t, got, "execute_tool http (internal)")
+}

@@ -69,12 +69,14 @@ func (w *Worker) call(q *Request, x *task.Work, b *batch) oteltrace.Span {
 	operation := operationOf(q)
 	attrs := []attribute.KeyValue{attribute.String("gen_ai.operation.name", operation), attribute.String("autoglm.engine", w.Engine.Name()),
 		attribute.String("autoglm.task.id", bare), attribute.Int("autoglm.attempt", int(x.Attempt))}
+	kind := oteltrace.SpanKindClient
 	if q.Tool != nil {
+		kind = oteltrace.SpanKindInternal // as the conventions for generative AI specify
 		attrs = append(attrs, attribute.String("gen_ai.tool.name", q.Model))
 	} else {
 		attrs = append(attrs, attribute.String("gen_ai.provider.name", "openai"), attribute.String("gen_ai.request.model", q.Model))
 	}
-	opts := []oteltrace.SpanStartOption{oteltrace.WithSpanKind(oteltrace.SpanKindClient), oteltrace.WithAttributes(attrs...)}
+	opts := []oteltrace.SpanStartOption{oteltrace.WithSpanKind(kind), oteltrace.WithAttributes(attrs...)}
 	if b != nil {
 		opts = append(opts, oteltrace.WithLinks(oteltrace.Link{SpanContext: b.span.SpanContext()}))
 	}
