@@ -24,6 +24,7 @@ func newDoctor(app *cli.App) *cobra.Command {
 		Use: "doctor", Short: "Find out why a node does not start or answer, and how to fix it", Args: cobra.NoArgs,
 		Long: "Checks settings, disks, ports, certificates, clocks, versions, engines and the cluster, and suggests a fix for each problem. It changes\n" +
 			"nothing. To measure the disk, it writes a small file to the data folder and removes it.\n\n" +
+			"It also reads config.source, and finds an identity of another cluster than that of the data folder or of cluster.join.\n\n" +
 			"On the machine of a node, use the same flags, environment and user as for `autoglm serve`, before or while the node runs. With --server\n" +
 			"or AUTOGLM_SERVER, it checks these nodes and their cluster instead; add a flag of `autoglm serve` to check both.\n\n" +
 			"Exits with code 1 if there is a problem. Warnings do not change the exit code.",

@@ -16,6 +16,8 @@ type server struct {
 	Time    heard
 	Cluster *wire.Cluster
 	Err     error // why there is no Cluster
+
+	Source *wire.ConfigSource // nil: the cluster has none, or does not show it
 }
 
 // viewOf is the first view of the cluster that a server gave; nil: there is none.

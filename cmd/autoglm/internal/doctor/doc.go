@@ -4,6 +4,7 @@
 //	ports, certificates, clocks     ├─► facts ─► checks, each a pure function ─► findings ─► text or JSON
 //	servers: health, time, cluster ─┘   gather*.go                                finding.go
 //
-// Checks run in parallel, each with a time limit. Only the configured servers and engines are called: what lies between the nodes of a cluster, the nodes report
-// themselves. How settings are read is left to package node/config, and the judgement of a cluster's redundancy to its nodes.
+// Checks run in parallel, each with a time limit. Only configured addresses are called: servers,
+// engines, config.source and cluster.join. The nodes of a cluster report on their connections and
+// their redundancy themselves. How settings are read is left to package node/config.
 package doctor

@@ -50,6 +50,9 @@ func Examine(ctx context.Context, o Options) Report {
 		})
 	}
 	if o.Here && o.Config != nil {
+		add("settings", func(ctx context.Context) []Finding { return sourceFindings(ctx, o.Config) })
+		add("cluster", func(ctx context.Context) []Finding { return joinFindings(ctx, o.Config) })
+		add("cluster", func(context.Context) []Finding { return serverIdentityFindings(o.Config, servers()) })
 		add("disks", func(context.Context) []Finding { return checkDisk(diskOf(o.Config, used > 0)) })
 		add("ports", func(ctx context.Context) []Finding { return checkPorts(tryPorts(ctx, portsOf(o.Config), used)) })
 		add("certificates", func(context.Context) []Finding { return checkCertificates(certificatesOf(o.Config), time.Now()) })
@@ -73,6 +76,7 @@ func Examine(ctx context.Context, o Options) Report {
 			})
 		}
 		seen("settings", checkAgreement)
+		add("settings", func(context.Context) []Finding { return checkSourceOf(servers()) })
 		seen("disks", checkDisks)
 		seen("certificates", func(v *wire.Cluster) []Finding { return checkExpiry(v, time.Now()) })
 		seen("versions", func(v *wire.Cluster) []Finding { return checkVersions(o.Version, v) })

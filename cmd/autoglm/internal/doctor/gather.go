@@ -50,7 +50,11 @@ func askServer(ctx context.Context, connect func(string) (*client.Client, error)
 	if s.Time.Received = time.Now(); err == nil {
 		s.Time.Said = said
 	}
-	s.Cluster, s.Err = c.Cluster(ctx)
+	if s.Cluster, s.Err = c.Cluster(ctx); s.Err == nil {
+		if settings, err := c.Config(ctx, 0, 0); err == nil { // older versions lack the route
+			s.Source = settings.Source
+		}
+	}
 	return s
 }
 
