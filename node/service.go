@@ -199,7 +199,7 @@ func (n *Node) showCluster() {
 	n.sys.Router.HandleNode(opHistory, s.serveHistory)
 	n.sys.Router.HandleNode(engines.Op, n.table.Serve)
 	s.asks.Store(true)
-	n.member.Answer(func(ctx context.Context) {
+	n.member.Answer(&s.overview, func(ctx context.Context) {
 		s.caught.Wait(ctx, &s.overview, s.id, func() bool { return s.store.Space().Refusing }, n.log)
 	})
 }

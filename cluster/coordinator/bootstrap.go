@@ -22,7 +22,7 @@ const (
 	voteWait  = time.Second // for one node's verdict
 )
 
-// Boot is what a node without a cluster works with. All but Log are needed.
+// Boot is what a node without a cluster works with. All but Log and Patience are needed.
 type Boot struct {
 	Voter   *placement.Voter
 	Expect  int // nodes that must agree; more than half of all that exist
@@ -32,6 +32,8 @@ type Boot struct {
 	Ask     func(ctx context.Context, member, op string, in, out any) error // as in Options
 	Found   func(ctx context.Context) error                                 // persistence.Store.Found, then Member.Founded
 	Log     *slog.Logger
+
+	Patience time.Duration // until then, the steps of the vote are logged at the level debug
 }
 
 // Bootstrap returns when this node has founded the cluster, or sees one: then its replicas come from the coordinator.
@@ -44,7 +46,7 @@ func Bootstrap(ctx context.Context, b Boot) error {
 	defer end()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	f := founding{Boot: b}
+	f := founding{Boot: b, began: time.Now()}
 	for {
 		select {
 		case <-ctx.Done():
@@ -72,6 +74,18 @@ type founding struct {
 	started bool     // Found was called: it may have happened, so there is no way back
 	said    string
 	refused string // why this node's own vote was not to be had, as said last
+
+	began time.Time
+	late  bool // Patience has passed
+}
+
+// progress logs a step of the vote. The steps matter to operators only if the vote takes too long.
+func (f *founding) progress(message string, args ...any) {
+	level := slog.LevelDebug
+	if f.late {
+		level = slog.LevelInfo
+	}
+	f.Log.Log(context.Background(), level, message, args...)
 }
 
 // step does one move; again asks for the next one at once.
@@ -84,8 +98,11 @@ func (f *founding) step(ctx context.Context) (settled, again bool, err error) {
 	if f.started {
 		s.Move = placement.Start
 	}
+	if !f.late && time.Since(f.began) >= f.Patience {
+		f.late, f.said = true, ""
+	}
 	if s.Why != f.said {
-		f.Log.Info("founding: "+s.Why, "move", s.Move.String())
+		f.progress("founding: "+s.Why, "move", s.Move.String())
 		f.said = s.Why
 	}
 	switch s.Move {
@@ -93,6 +110,7 @@ func (f *founding) step(ctx context.Context) (settled, again bool, err error) {
 		return true, false, nil
 	case placement.Start:
 		f.started = true
+		f.Log.Info("creating the cluster")
 		if err := f.Found(ctx); err != nil {
 			if fault.KindOf(err) == fault.Conflict {
 				return false, false, err
@@ -144,7 +162,7 @@ func (f *founding) ask(ctx context.Context, names []string, b placement.Ballot) 
 				return
 			}
 			if !v.Granted && !b.Void {
-				f.Log.Info("creating a cluster: no vote from node", "member", name, "why", v.Why)
+				f.progress("creating a cluster: no vote from node", "member", name, "why", v.Why)
 			}
 			mu.Lock()
 			defer mu.Unlock()

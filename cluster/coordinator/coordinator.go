@@ -26,6 +26,7 @@ const (
 	askedAtOnce  = 32                     // nodes asked at the same time
 	pendingMax   = 1000                   // events that wait for a row; beyond it the oldest are let go
 	rememberActs = 4096                   // actions remembered for againAfter
+	warnAtTry    = 5                      // of an action that keeps failing, after about 30 s
 )
 
 // Owner is what the coordinator needs of shard 0's owner; *cluster.Owner is one.
@@ -96,6 +97,8 @@ type actKey struct {
 type again struct {
 	at   time.Time // not before
 	wait time.Duration
+
+	failures int // in a row
 }
 
 // New makes a coordinator for the epoch that opt.Shard0 has; a missing option is Invalid.
@@ -355,12 +358,27 @@ func (c *Coordinator) carryOut(now time.Time, actions []placement.Action) (busy 
 			c.acts[k] = x
 		}
 		x.at, x.wait = now.Add(x.wait), min(2*x.wait, againMax)
-		c.log.Info("cluster: "+a.String(), "outcome", outcomes[i])
+		if x.failures++; outcomes[i] == done {
+			x.failures = 0
+		}
+		c.log.Log(c.ctx, actionLevel(a.Kind, x.failures), "cluster: "+a.String(), "outcome", outcomes[i])
 		c.note(EventOutcome, a.String())
 		e := &c.pending[len(c.pending)-1]
 		e.Action, e.Outcome = a, outcomes[i]
 	}
 	return busy
+}
+
+// actionLevel is the log level of an action. All actions are in the cluster's events, and a first
+// start has a hundred, so the log shows only removed replicas and actions that keep failing.
+func actionLevel(kind placement.Kind, failures int) slog.Level {
+	switch {
+	case failures == warnAtTry:
+		return slog.LevelWarn
+	case failures == 0 && kind == placement.Remove:
+		return slog.LevelInfo
+	}
+	return slog.LevelDebug
 }
 
 // act asks the one node that can do it.

@@ -78,11 +78,11 @@ func (d delegate) count(meta []byte) {
 // NotifyLeave notes that a member left or died.
 func (d delegate) NotifyLeave(n *memberlist.Node) {
 	if m, ok := d.l.table.drop(n.Name); ok {
-		how := "member is down"
+		logf, how := d.l.log.Warn, "member is down"
 		if m.Stopping {
-			how = "member left"
+			logf, how = d.l.log.Info, "member left"
 		}
-		d.l.log.Info(how, "member", m.Name, "address", m.Gossip, "boot", m.Boot)
+		logf(how, "member", m.Name, "address", m.Gossip, "boot", m.Boot)
 	}
 }
 

@@ -22,7 +22,7 @@ func nodeOf(name string, meta []byte) *node {
 func TestLogIsQuiet(t *testing.T) {
 	var out bytes.Buffer
 	now := time.Unix(0, 0)
-	g := newGossipLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo})))
+	g := newGossipLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo})), func() bool { return false })
 	g.now = func() time.Time { return now }
 	lines := func() int { return strings.Count(out.String(), "\n") }
 	for i := range 1000 {

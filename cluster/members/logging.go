@@ -22,6 +22,8 @@ type gossipLog struct {
 	log *slog.Logger
 	now func() time.Time
 
+	stopping func() bool // whether this node or another member is stopping
+
 	mu   sync.Mutex
 	last map[string]*complaint
 }
@@ -31,8 +33,8 @@ type complaint struct {
 	kept int // not logged since at
 }
 
-func newGossipLog(log *slog.Logger) *gossipLog {
-	return &gossipLog{log: log, now: time.Now, last: map[string]*complaint{}}
+func newGossipLog(log *slog.Logger, stopping func() bool) *gossipLog {
+	return &gossipLog{log: log, now: time.Now, stopping: stopping, last: map[string]*complaint{}}
 }
 
 // Write logs one line. It never fails.
@@ -42,7 +44,7 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 	if strings.HasPrefix(text, "[") {
 		if tag, rest, ok := strings.Cut(text, "] "); ok {
 			text = strings.TrimPrefix(rest, "memberlist: ")
-			if (tag == "[WARN" || tag == "[ERR") && !ordinary(text) {
+			if (tag == "[WARN" || tag == "[ERR") && !ordinary(text) && !g.causedByStop(text) {
 				level = slog.LevelWarn
 			}
 		}
@@ -70,8 +72,17 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 
 // ordinary tells what memberlist warns of though it is how gossip works: a node that was slow to answer tells the others
 // that it lives. Should it be dead after all, Joined and Left say so.
+// A stream without a label is not from another cluster: a stopping node or a health check has
+// closed its connection before the first byte.
 func ordinary(text string) bool {
-	return strings.HasPrefix(text, "Refuting a suspect message") || strings.HasPrefix(text, "Refuting a dead message")
+	return strings.HasPrefix(text, "Refuting a suspect message") || strings.HasPrefix(text, "Refuting a dead message") ||
+		strings.HasPrefix(text, `discarding stream with unacceptable label ""`)
+}
+
+// causedByStop reports whether a complaint is about a socket that a stopping node has closed.
+func (g *gossipLog) causedByStop(text string) bool {
+	return strings.Contains(text, "use of closed network connection") ||
+		containsAny(text, "connection refused", "connection reset", "broken pipe", "EOF") && g.stopping()
 }
 
 // due tells whether a complaint may be logged now, and how many like it were not.

@@ -1,19 +1,30 @@
 package members
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // meaning says what a person can do about a complaint of memberlist's or of the network's, "" where the text says it all. memberlist tells
 // only in words what went wrong, and a peer that refuses this node only hangs up.
 func meaning(text string) string {
 	text = strings.ToLower(text)
 	for _, m := range meanings {
-		for _, part := range m.parts {
-			if strings.Contains(text, part) {
-				return m.means
-			}
+		if containsAny(text, m.parts...) {
+			return m.means
 		}
 	}
 	return ""
+}
+
+// absent reports whether an error is what a node that has not started yet causes: its name, its
+// machine or its port does not answer.
+func absent(text string) bool {
+	return containsAny(text, "no such host", "the name has no address", "connection refused", "i/o timeout", "no route to host")
+}
+
+func containsAny(text string, parts ...string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }
 
 var meanings = []struct {

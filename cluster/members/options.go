@@ -59,6 +59,10 @@ type Options struct {
 	// node's name: this one should stop. The fault says where the other one is.
 	OnConflict func(error)
 
+	// Patience is how long this node is alone before it warns of seeds that do not answer. Nodes
+	// rarely start at the same moment.
+	Patience time.Duration
+
 	Newer  func(what string)                                                    // a member's "gossip" has a newer format; must not block; nil: nobody is told
 	Log    *slog.Logger                                                         // nil: none
 	Detect Detect                                                               // zero: DetectLAN

@@ -35,6 +35,8 @@ type seeker struct {
 	wait  time.Duration // of the next try while alone
 	alone bool          // no other member was seen at the last try
 	said  map[string]failure
+
+	aloneSince time.Time // the start, or the moment at which the last other member went
 }
 
 // failure is how a seed failed when it was last said.
@@ -43,7 +45,9 @@ type failure struct {
 	at   time.Time
 }
 
-func newSeeker(l *List) *seeker { return &seeker{l: l, wait: seekFirst, said: map[string]failure{}} }
+func newSeeker(l *List) *seeker {
+	return &seeker{l: l, wait: seekFirst, said: map[string]failure{}, aloneSince: time.Now()}
+}
 
 // failed says why a seed cannot be joined: to a person once this node has been alone for a while.
 func (s *seeker) failed(seed, address string, err error) {
@@ -53,6 +57,9 @@ func (s *seeker) failed(seed, address string, err error) {
 		return
 	}
 	means, now := meaning(text), time.Now()
+	if absent(text) && now.Sub(s.aloneSince) < s.l.opt.Patience {
+		return
+	}
 	last, again := s.said[seed]
 	if again && now.Sub(last.at) < seekSaidEvery && (last.text == text || means != "" && meaning(last.text) == means) {
 		return
@@ -78,7 +85,13 @@ func (s *seeker) run() {
 			conflicts = nil // until the timer: each look brings the next conflict while others do not know better
 			timer.Reset(jitter(contestEvery))
 		case <-changed:
-			if n, _, _ := s.l.table.others(); n == 0 && !s.alone {
+			n, _, _ := s.l.table.others()
+			if n > 0 || !s.alone {
+				s.aloneSince = time.Now()
+			}
+			if n > 0 {
+				s.alone = false // also if the other node has found this one
+			} else if !s.alone {
 				s.alone, s.wait = true, seekFirst // the last one is gone: hurry
 				timer.Reset(jitter(s.wait))
 			}
@@ -91,6 +104,9 @@ func (s *seeker) run() {
 
 // seek tries everybody who is not seen, and returns when to do so again.
 func (s *seeker) seek() time.Duration {
+	if !s.alone {
+		s.aloneSince = time.Now()
+	}
 	_, here, lost := s.l.table.others()
 	seeds := append(append([]string(nil), s.l.opt.Join...), lost...)
 	if s.l.opt.Discover != nil {

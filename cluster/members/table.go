@@ -92,6 +92,11 @@ func (t *table) others() (n int, here map[string]bool, lost []string) {
 	return len(t.alive), here, slices.Sorted(maps.Values(t.lost))
 }
 
+// anyStopping reports whether this node or another living member has announced its stop.
+func (t *table) anyStopping() bool {
+	return slices.ContainsFunc(t.members(), func(m Member) bool { return m.Stopping })
+}
+
 func (t *table) own() (Member, []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

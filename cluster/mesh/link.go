@@ -40,6 +40,8 @@ type links struct {
 	log     *slog.Logger
 	gate    chan struct{} // handshakesMax tokens of the listener
 
+	stopping func(node string) bool // see Options.Stopping
+
 	mu sync.Mutex
 	by map[string]*link
 }
@@ -134,10 +136,18 @@ func (s *links) fail(node string, err error) time.Duration {
 	pause := rest(l.failures)
 	s.mu.Unlock()
 	if first && !errors.Is(err, errStopped) {
-		s.log.Warn("mesh: node unreachable", "node", node, "error", err)
+		s.logLoss(slog.LevelWarn, "mesh: node unreachable", node, err)
 	}
 	s.lost(node, fault.New(fault.Unavailable, "mesh.link", node, "%w", err))
 	return pause
+}
+
+// logLoss logs a lost or failed connection, at the level debug if one of its ends is stopping.
+func (s *links) logLoss(level slog.Level, message, node string, err error) {
+	if s.stopping != nil && s.stopping(node) {
+		level = slog.LevelDebug
+	}
+	s.log.Log(context.Background(), level, message, "node", node, "error", err)
 }
 
 // ended is told when protoactor gave up a writer: the next letter makes a new one. It returns why, as far as is known.

@@ -63,6 +63,10 @@ type Options struct {
 	Version  string                                   // of this program, for messages
 	Newer    func(what string)                        // a peer sent what only a newer version knows: an "op", a "letter"; nil: nobody is told
 	Log      *slog.Logger                             // nil: none
+
+	// Stopping reports whether this node or the named one has announced its stop. A lost connection
+	// is expected then, and is only logged at the level debug. It may be nil, and must not block.
+	Stopping func(node string) bool
 }
 
 // Mesh asks other nodes and answers them. A process has one: protoactor's remote sets a logger for the whole process.
@@ -136,6 +140,7 @@ func New(o Options) (*Mesh, error) {
 	}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	m.links = newLinks(o.TLS, o.Resolve, m.lost, o.Log)
+	m.links.stopping = o.Stopping
 	m.guard = newGuard(m.self, o.Log)
 	return m, nil
 }

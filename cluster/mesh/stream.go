@@ -3,6 +3,7 @@ package mesh
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/asynkron/protoactor-go/remote"
@@ -119,7 +120,7 @@ func (st *stream) ended(m any) error {
 	l.mu.Unlock()
 	if st.up && !errors.Is(err, errStopped) {
 		// no warning: this is what every restart of a node looks like, and one that cannot be reached again is warned of
-		l.log.Info("mesh: connection closed", "node", st.node, "error", err)
+		l.logLoss(slog.LevelInfo, "mesh: connection closed", st.node, err)
 		l.lost(st.node, fault.New(fault.Unavailable, "mesh.link", st.node, "the connection was closed: %w", err))
 	}
 	return err

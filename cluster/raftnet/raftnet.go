@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/open-autoglm/autoglm/cluster/pki"
@@ -205,7 +207,7 @@ func (n *Network) admit(raw net.Conn) {
 	if err == nil {
 		var ok bool
 		if node, ok = n.opts.NodeOf(name); !ok {
-			err = fault.New(fault.Refused, "raftnet.accept", name, "there is no member with this name at the moment")
+			err = fault.New(fault.Refused, "raftnet.accept", name, "%w", errNoMember)
 		}
 	}
 	if err != nil {
@@ -257,7 +259,10 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// refused logs why somebody was not let in, once in a while for each host or name.
+var errNoMember = errors.New("there is no member with this name at the moment")
+
+// refused logs why somebody was not let in, once in a while for each host or name. A starting peer
+// can be ahead of gossip, and a stopping one can hang up: these are warnings only if they go on.
 func (n *Network) refused(who string, err error) {
 	if n.ctx.Err() != nil {
 		return // everything ends now
@@ -267,13 +272,19 @@ func (n *Network) refused(who string, err error) {
 	if len(n.told) >= refusalsMax {
 		clear(n.told)
 	}
-	due := now.Sub(n.told[who]) >= refusalLogGap
+	since := now.Sub(n.told[who])
+	due := since >= refusalLogGap
 	if due {
 		n.told[who] = now
 	}
 	n.mu.Unlock()
+	level := slog.LevelWarn
+	transient := errors.Is(err, errNoMember) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	if transient && since > 2*refusalLogGap {
+		level = slog.LevelDebug
+	}
 	if due {
-		n.log.Warn("raftnet: connection refused", "peer", who, "error", err)
+		n.log.Log(n.ctx, level, "raftnet: connection refused", "peer", who, "error", err)
 	}
 }
 

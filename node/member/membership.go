@@ -120,7 +120,7 @@ func (mb *Membership) Start(ctx context.Context) (err error) {
 		return err
 	}
 	if mb.mesh, err = mesh.New(mesh.Options{Listen: at(2), TLS: mb.id, Version: mb.o.Version, Newer: mb.o.Newer, Log: mb.o.Log,
-		Resolve: func(name string) (string, bool) { return mb.who().remote(name) },
+		Resolve: func(name string) (string, bool) { return mb.who().remote(name) }, Stopping: mb.eitherStops,
 	}); err != nil {
 		return err
 	}
@@ -140,6 +140,7 @@ func (mb *Membership) Start(ctx context.Context) (err error) {
 			Keys: tellKeys(mb.o.Keys), Knows: LevelCurrent, Tools: mb.o.Tools},
 		Listen: at(0), Advertise: advertise, Keys: mb.id.GossipKeys, Join: c.Seeds(), Discover: mb.o.Discover, Newer: mb.o.Newer, Log: mb.o.Log,
 		LevelMin:   LevelMin,
+		Patience:   mb.patience(),
 		OnConflict: mb.o.Fatal,
 		OnRumor:    mb.merged, Merge: mb.merged,
 		State: func() []byte {
@@ -162,7 +163,7 @@ func (mb *Membership) Start(ctx context.Context) (err error) {
 	}); err != nil {
 		return err
 	}
-	mb.peers.Store(newPeers(mb.list, mb.o.Log, func(gone []string) {
+	mb.peers.Store(newPeers(mb.list, func(gone []string) {
 		for _, name := range gone {
 			mb.mesh.Gone(name)
 		}
@@ -218,6 +219,16 @@ func (mb *Membership) who() *peers {
 		return p
 	}
 	return nobody
+}
+
+// eitherStops reports whether this node or the named one has announced its stop.
+func (mb *Membership) eitherStops(name string) bool {
+	select {
+	case <-mb.done:
+		return true
+	default:
+		return mb.who().now.Load().byName[name].Stopping
+	}
 }
 
 func onHost(host, addr string) string {
@@ -288,11 +299,13 @@ func (mb *Membership) TellEngines() error {
 }
 
 // Answer lets the other nodes ask this one, once all that they may ask for has a handler. catchUp runs until the node stops.
-func (mb *Membership) Answer(catchUp func(context.Context)) {
+// The log says from then on whether the cluster in overview is complete.
+func (mb *Membership) Answer(overview *Overview, catchUp func(context.Context)) {
 	mb.sys.Load().Router.HandleNode(opDrain, mb.serveDrain)
 	mb.mesh.Complete()
 	ctx, cancel := context.WithCancel(context.Background())
 	mb.wg.Go(func() { catchUp(ctx) })
+	mb.wg.Go(func() { mb.logCompleteness(ctx, overview) })
 	mb.wg.Go(func() { <-mb.done; cancel() })
 }
 

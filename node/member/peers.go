@@ -1,7 +1,6 @@
 package member
 
 import (
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,7 +30,7 @@ type snapshot struct {
 const knownMax = 1024 // names remembered
 
 // newPeers follows list. changed is called after each change, with the names that are gone by it.
-func newPeers(list *members.List, log *slog.Logger, changed func(gone []string)) *peers {
+func newPeers(list *members.List, changed func(gone []string)) *peers {
 	p := &peers{list: list}
 	p.now.Store(&snapshot{byName: map[string]members.Member{}, byNode: map[string]members.Member{}})
 	c, stop := list.Changed()
@@ -46,11 +45,7 @@ func newPeers(list *members.List, log *slog.Logger, changed func(gone []string))
 				return
 			case <-c:
 			}
-			gone := p.refresh()
-			for _, name := range gone {
-				log.Warn("node is down or has left", "node", name)
-			}
-			changed(gone)
+			changed(p.refresh())
 		}
 	})
 	return p

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cluster/coordinator"
@@ -107,6 +108,7 @@ func (mb *Membership) expect() int {
 // findCluster waits until there is a cluster, whose number of shards it returns, or enough nodes to start one: then 0.
 func (mb *Membership) findCluster(ctx context.Context, changed <-chan struct{}) (shards int, err error) {
 	mb.o.Waits(mb.waitingFor())
+	defer mb.warnIfLate()()
 	for {
 		ms := mb.list.Members()
 		for _, m := range ms {
@@ -127,8 +129,7 @@ func (mb *Membership) findCluster(ctx context.Context, changed <-chan struct{}) 
 		case e > 0:
 			mb.o.Log.Info("waiting for other nodes to create a cluster", "here", len(ms), "expected", e)
 		default:
-			mb.o.Log.Info("waiting for a cluster to join: check that one of these addresses belongs to a node of the cluster, and that it has the same cluster id and gossip key",
-				"here", len(ms), "join", mb.o.Cluster.Join)
+			mb.o.Log.Info("waiting for a cluster to join", "here", len(ms), "join", mb.o.Cluster.Join)
 		}
 		select {
 		case <-changed:
@@ -136,6 +137,15 @@ func (mb *Membership) findCluster(ctx context.Context, changed <-chan struct{}) 
 			return 0, fault.New(fault.Timeout, "node.cluster", mb.id.Name, "no cluster found: %w", context.Cause(ctx))
 		}
 	}
+}
+
+// warnIfLate logs a warning unless stop is called within the node's patience.
+func (mb *Membership) warnIfLate() (stop func() bool) {
+	waitingFor := mb.waitingFor()
+	return time.AfterFunc(mb.patience(), func() {
+		mb.o.Log.Warn("this node still has no cluster: start the other nodes, or run autoglm doctor with this node's flags",
+			"waiting_for", waitingFor(), "after", mb.patience())
+	}).Stop
 }
 
 // waitingFor returns what says, whenever it is asked, whom this node without a cluster waits for.
@@ -159,6 +169,7 @@ func (mb *Membership) waitingFor() func() string {
 // found takes part in starting a cluster, until this node belongs to one.
 func (mb *Membership) found(ctx context.Context, store persistence.Store) error {
 	mb.o.Waits(mb.waitingFor())
+	defer mb.warnIfLate()()
 	voter, err := placement.OpenVoter(mb.path("vote.json"), mb.list.Self())
 	if err != nil {
 		return err
@@ -171,7 +182,7 @@ func (mb *Membership) found(ctx context.Context, store persistence.Store) error 
 	mb.vote.Store(&vote)
 	belongs := func(m *members.Member) { m.Founded, m.Lineage = true, mb.lineage }
 	err = coordinator.Bootstrap(ctx, coordinator.Boot{Voter: voter, Expect: expect, Self: mb.list.Self, Members: mb.list.Members,
-		Changed: mb.list.Changed, Ask: mb.ask, Log: mb.o.Log,
+		Changed: mb.list.Changed, Ask: mb.ask, Log: mb.o.Log, Patience: mb.patience(),
 		Found: func(ctx context.Context) error {
 			// Kept and said first: from here on the store may have replicas.
 			if err := mb.keepLineage(newLineage(store.Node(), mb.o.Now())); err != nil {
