@@ -13,6 +13,10 @@ const (
 	logEvery = 10 * time.Second // the same complaint is logged this often
 	logKinds = 64               // complaints told apart; beyond it they are counted as one
 	logWords = 4                // a complaint is known by its first words
+
+	// lateProbesMin is how many UDP probes must fail in logEvery for a warning. A busy node answers
+	// a few probes late, but a firewall blocks all of them.
+	lateProbesMin = 5
 )
 
 // gossipLog takes memberlist's log lines, "[LEVEL] memberlist: text". What memberlist calls an error is
@@ -73,10 +77,11 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 // ordinary tells what memberlist warns of though it is how gossip works: a node that was slow to answer tells the others
 // that it lives. Should it be dead after all, Joined and Left say so.
 // A stream without a label is not from another cluster: a stopping node or a health check has
-// closed its connection before the first byte.
+// closed its connection before the first byte. A failed ping is followed by the warning "member is
+// down" unless the member answers soon.
 func ordinary(text string) bool {
 	return strings.HasPrefix(text, "Refuting a suspect message") || strings.HasPrefix(text, "Refuting a dead message") ||
-		strings.HasPrefix(text, `discarding stream with unacceptable label ""`)
+		strings.HasPrefix(text, `discarding stream with unacceptable label ""`) || strings.HasPrefix(text, "Failed fallback TCP ping")
 }
 
 // causedByStop reports whether a complaint is about a socket that a stopping node has closed.
@@ -104,7 +109,7 @@ func (g *gossipLog) due(text string) (kept int, ok bool) {
 	}
 	if now := g.now(); c.at.IsZero() || now.Sub(c.at) >= logEvery {
 		kept, c.at, c.kept = c.kept, now, 0
-		return kept, true
+		return kept, kept >= lateProbesMin || !strings.Contains(text, "UDP probes failed")
 	}
 	c.kept++
 	return 0, false

@@ -70,3 +70,18 @@ func TestSeedsGetTimeToStart(t *testing.T) {
 		require.Equal(t, c.warns, out.Len() > 0, "%+v", c)
 	}
 }
+
+func TestOnlyRepeatedProbeFailuresAreAWarning(t *testing.T) {
+	for interval, warns := range map[time.Duration]bool{time.Second: true, 5 * time.Second: false} {
+		var out bytes.Buffer
+		g := newGossipLog(slog.New(slog.NewTextHandler(&out, nil)), func() bool { return false })
+		now := time.Unix(1, 0)
+		g.now = func() time.Time { return now }
+		for range 20 {
+			_, err := g.Write([]byte("[WARN] memberlist: Was able to connect to b over TCP but UDP probes failed"))
+			require.NoError(t, err)
+			now = now.Add(interval)
+		}
+		require.Equal(t, warns, out.Len() > 0, interval)
+	}
+}
