@@ -1,8 +1,9 @@
 // Links that download a file from the API.
 
 import { address, at, get, problemOf, request } from '../lib/api.js';
-import { isTemporary, proof } from '../lib/credentials.js';
+import { isTemporary } from '../lib/credentials.js';
 import { h } from '../lib/dom.js';
+import { caller } from '../lib/session.js';
 import { say } from './dialog.js';
 
 /** @typedef {import('../lib/api.js').Query} Query */
@@ -17,7 +18,7 @@ const hour = 3_600_000;
 export function downloadLink(text, path, query) {
   /** @param {Event} event */
   const onclick = (event) => {
-    if (!isTemporary() && !proof()) return; // The node requires no key, so the plain link works.
+    if (caller().open) return; // The node requires no key, so the plain link works.
     event.preventDefault();
     (isTemporary() ? saveWithKey : saveWithTicket)(path, query).catch((err) => say(`The download failed: ${problemOf(err).message}`));
   };
