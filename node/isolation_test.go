@@ -24,8 +24,8 @@ import (
 	"github.com/open-autoglm/autoglm/node/guide/bank"
 )
 
-// The tenant acme has one object of each type. Their names contain "acme", and their contents
-// contain confidential.
+// The tenant acmecorp has one object of each type. Their names contain "acmecorp", which is too
+// long to occur in a random id. Their contents contain confidential.
 const confidential = "confidential"
 
 // routeGroups has the first part of the path of every route. Before you add a group, let
@@ -34,7 +34,7 @@ var routeGroups = strings.Fields(`admin audit batches callback-secret chat clust
 	files find healthz keys metrics models quotas readyz responses results schedules session sinks sources stats status tasks uploads
 	usage whoami`)
 
-// probe is one request for something of the tenant acme.
+// probe is one request for something of the tenant acmecorp.
 type probe struct{ route, method, target, body, accept string }
 
 // TestOnlyTheOperatorSeesOtherTenants sends requests for the objects of one tenant to every route
@@ -47,7 +47,7 @@ func TestOnlyTheOperatorSeesOtherTenants(t *testing.T) {
 	probes := append(routeProbes(l, seedTenant(l, dir)), actorProbes()...)
 
 	// The operator and the tenant itself prove that the probes find what there is.
-	own := l.key("acme", "read")
+	own := l.key("acmecorp", "read")
 	var found []string
 	for _, p := range probes {
 		if !slices.Contains(found, p.route) && (l.reveals(own, p) != "" || p.method == "GET" && l.reveals(l.root, p) != "") {
@@ -77,9 +77,9 @@ func TestOnlyTheOperatorSeesOtherTenants(t *testing.T) {
 // TestCountsAndCursorsOfDefault covers what tells of other tenants without naming them.
 func TestCountsAndCursorsOfDefault(t *testing.T) {
 	l := bootLocked(t, nil)
-	acme, key := l.key("acme", "submit"), l.key("default", "submit")
+	acmecorp, key := l.key("acmecorp", "submit"), l.key("default", "submit")
 	for _, id := range []string{"a", "b", "c"} {
-		for model, k := range map[string]string{"first": acme, "second": key} { // The index is sorted by model.
+		for model, k := range map[string]string{"first": acmecorp, "second": key} { // The index is sorted by model.
 			spec := map[string]any{"task_id": id, "model": model, "prompt": "x", "not_before": "2999-01-01T00:00:00Z"}
 			l.ask(k, "POST", "/v1/tasks", spec, 201)
 		}
@@ -104,40 +104,42 @@ func TestCountsAndCursorsOfDefault(t *testing.T) {
 		}
 	}
 	_, cursors := pages(l.root)
-	require.Contains(t, cursors, "acme")
+	require.Contains(t, cursors, "acmecorp")
 	tasks, cursors := pages(key)
 	require.Equal(t, 3, tasks)
-	require.NotContains(t, cursors, "acme")
+	require.NotContains(t, cursors, "acmecorp")
 	l.ask(key, "GET", "/v1/tasks?state=pending&cursor=s.AAAA", nil, 422)
 }
 
-// seedTenant creates the objects of acme, and returns their ids by route group.
+// seedTenant creates the objects of acmecorp, and returns their ids by route group.
 func seedTenant(l *locked, dir string) map[string][]string {
-	key := l.key("acme", "submit")
+	key := l.key("acmecorp", "submit")
 	keyID, _ := apikey.ID(key)
 	missing := httptest.NewServer(http.NotFoundHandler())
 	l.t.Cleanup(missing.Close)
 	prompt := map[string]any{"prompt": confidential}
 	l.ask(key, "POST", "/v1/tasks", []map[string]any{
-		{"task_id": "acme-done", "prompt": confidential},
-		{"task_id": "acme-waits", "prompt": confidential, "not_before": "2999-01-01T00:00:00Z"},
-		{"task_id": "acme-fails", "prompt": confidential, "data_url": missing.URL},
+		{"task_id": "acmecorp-done", "prompt": confidential},
+		{"task_id": "acmecorp-waits", "prompt": confidential, "not_before": "2999-01-01T00:00:00Z"},
+		{"task_id": "acmecorp-fails", "prompt": confidential, "data_url": missing.URL},
 	}, 200)
-	require.Equal(l.t, "completed", l.ask(key, "GET", "/v1/tasks/acme-done?wait=60s", nil, 200)["state"])
-	require.Equal(l.t, "failed", l.ask(key, "GET", "/v1/tasks/acme-fails?wait=60s", nil, 200)["state"])
-	batch := runBatch(l.t, l, "acme", key)
+	require.Equal(l.t, "completed", l.ask(key, "GET", "/v1/tasks/acmecorp-done?wait=60s", nil, 200)["state"])
+	require.Equal(l.t, "failed", l.ask(key, "GET", "/v1/tasks/acmecorp-fails?wait=60s", nil, 200)["state"])
+	batch := runBatch(l.t, l, "acmecorp", key)
 	upload := l.ask(key, "POST", "/v1/uploads",
 		map[string]any{"filename": confidential, "purpose": "batch", "bytes": 1, "mime_type": "text/jsonl"}, 200)["id"].(string)
-	l.ask(key, "POST", "/v1/schedules", map[string]any{"name": "acme-own", "cron": "@yearly", "task": prompt}, 201)
-	l.ask(key, "POST", "/autoglm.actor.v1.ActorService/Ask", map[string]any{"kind": "account", "id": "acme-own", "type": "Open"}, 200)
-	l.ask(l.root, "POST", "/v1/sinks?tenant=acme", map[string]any{"name": "acme-own", "url": "file://" + dir + "/" + confidential}, 201)
-	l.ask(l.root, "POST", "/v1/sources?tenant=acme", map[string]any{"name": "acme-own", // The source need not work.
+	l.ask(key, "POST", "/v1/schedules", map[string]any{"name": "acmecorp-own", "cron": "@yearly", "task": prompt}, 201)
+	l.ask(key, "POST", "/autoglm.actor.v1.ActorService/Ask",
+		map[string]any{"kind": "account", "id": "acmecorp-own", "type": "Open"}, 200)
+	l.ask(l.root, "POST", "/v1/sinks?tenant=acmecorp",
+		map[string]any{"name": "acmecorp-own", "url": "file://" + dir + "/" + confidential}, 201)
+	l.ask(l.root, "POST", "/v1/sources?tenant=acmecorp", map[string]any{"name": "acmecorp-own", // The source need not work.
 		"url": "redis://" + missing.Listener.Addr().String() + "/in", "task": map[string]any{"prompt": confidential + " {text}"}}, 201)
-	l.ask(l.root, "PUT", "/v1/quotas/acme", map[string]any{"hard": map[string]any{"running": 5}}, 200)
-	l.ask(l.root, "PATCH", "/v1/config", map[string]any{"set": map[string]any{"scheduling.weights": "acme=3"}}, 200)
+	l.ask(l.root, "PUT", "/v1/quotas/acmecorp", map[string]any{"hard": map[string]any{"running": 5}}, 200)
+	l.ask(l.root, "PATCH", "/v1/config", map[string]any{"set": map[string]any{"scheduling.weights": "acmecorp=3"}}, 200)
 	l.ask(l.root, "GET", "/v1/config?revision=1&wait=60s", nil, 200)
-	return map[string][]string{"tasks": {"acme-done", "acme-fails"}, "batches": {batch}, "files": {fileOf(l, key, 0)},
-		"uploads": {upload}, "keys": {keyID}, "quotas": {"acme"}}
+	return map[string][]string{"tasks": {"acmecorp-done", "acmecorp-fails"}, "batches": {batch}, "files": {fileOf(l, key, 0)},
+		"uploads": {upload}, "keys": {keyID}, "quotas": {"acmecorp"}}
 }
 
 var pathParameter = regexp.MustCompile(`\{[^}]+\}`)
@@ -153,22 +155,22 @@ func routeProbes(l *locked, ids map[string][]string) (probes []probe) {
 		require.Contains(l.t, routeGroups, group, "%s is new: see the comment of routeGroups", route)
 		var paths []string
 		if ids[group] == nil {
-			ids[group] = []string{"acme-own"}
+			ids[group] = []string{"acmecorp-own"}
 		}
 		for _, id := range ids[group] {
-			for _, named := range []string{id, url.PathEscape("/acme/" + id)} {
+			for _, named := range []string{id, url.PathEscape("/acmecorp/" + id)} {
 				if route == "/v1/models/{model}" { // The echo engine has a model of every name.
 					named = "m"
 				}
 				paths = append(paths, pathParameter.ReplaceAllLiteralString(route, named))
 			}
 		}
-		filters := map[string][]string{"/v1/tasks": {"state=pending", "state=failed"}, "/v1/find": {"id=acme-done"},
+		filters := map[string][]string{"/v1/tasks": {"state=pending", "state=failed"}, "/v1/find": {"id=acmecorp-done"},
 			"/v1/results": {"prompt=true"}}[route]
 		for method, operation := range operations {
 			for _, path := range slices.Compact(paths) {
 				for _, filter := range append(filters, "") {
-					for _, name := range []string{"", "tenant=acme", "tenant=*"} {
+					for _, name := range []string{"", "tenant=acmecorp", "tenant=*"} {
 						p := probe{route: route, method: strings.ToUpper(method), target: path + "?" + name + "&" + filter}
 						if p.method != "GET" {
 							p.body = "{}"
@@ -190,7 +192,7 @@ func actorProbes() (probes []probe) {
 		method := service.Methods().Get(i)
 		route := "/" + string(service.FullName()) + "/" + string(method.Name())
 		for _, kind := range []string{"account", "task", "sink", "source", "schedule"} {
-			for _, id := range []string{"acme-own", "/acme/acme-own", "/acme/acme-done"} {
+			for _, id := range []string{"acmecorp-own", "/acmecorp/acmecorp-own", "/acmecorp/acmecorp-done"} {
 				p := probe{route: route, method: "POST", target: route, body: `{"kind":"` + kind + `","id":"` + id + `"}`}
 				if method.IsStreamingServer() { // Connect puts flags and a length before a message.
 					p.body, p.accept = string([]byte{0, 0, 0, 0, byte(len(p.body))})+p.body, "application/connect+json"
@@ -202,8 +204,8 @@ func actorProbes() (probes []probe) {
 	return probes
 }
 
-// reveals returns the response to a probe if it shows something of acme, and else "". Of a stream
-// it reads the first message.
+// reveals returns the response to a probe if it shows something of acmecorp, and else "". Of a
+// stream it reads the first message.
 func (l *locked) reveals(key string, p probe) string {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(l.t.Context(), time.Minute)
@@ -226,11 +228,10 @@ func (l *locked) reveals(key string, p probe) string {
 	require.True(l.t, err == nil || errors.Is(err, io.EOF), "%s: %v", p.target, err)
 	text := string(body)
 	if res.StatusCode >= 400 || bytes.Contains(body, []byte(`{"error":{"code"`)) { // An error may quote the request.
-		text = strings.ReplaceAll(text, "acme", "")
+		text = strings.ReplaceAll(text, "acmecorp", "")
 	}
-	text = strings.ReplaceAll(text, "With acme=3, acme gets", "") // This is the help of a setting.
 	existingActor := strings.HasPrefix(p.route, "/autoglm.") && strings.Contains(text, `"version"`)
-	if strings.Contains(text, "acme") || strings.Contains(text, confidential) || existingActor {
+	if strings.Contains(text, "acmecorp") || strings.Contains(text, confidential) || existingActor {
 		return text
 	}
 	return ""
