@@ -14,7 +14,10 @@ import (
 // printsKey is the journal, one in each shard, that says under which keys its rows were ever sealed. It is clear, and written before
 // the first row under a key, so whoever has the shard, by its disk, by Raft's snapshot or by a backup, knows what it takes
 // to read it before it meets a row.
-var printsKey = persistence.Key{Kind: "encryption", ID: "keys"}
+var printsKey = persistence.Key{Kind: EncryptionKind, ID: "keys"}
+
+// EncryptionKind is the kind of the journal in which a shard records its encryption keys.
+const EncryptionKind = "encryption"
 
 // printRow is a row of it.
 type printRow struct {

@@ -219,7 +219,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.waitsFor("the data directory to open")
 	s := n.cfg.Store
 	store := persistence.Options{
-		Dir: n.cfg.DataDir, Shards: n.cfg.Shards, DiskReserve: uint64(n.settings().DiskReserve), InFlightCount: s.InFlightCount,
+		Dir: n.cfg.DataDir, Shards: n.cfg.Shards, DiskReserve: uint64(n.cfg.DiskReserve), InFlightCount: s.InFlightCount,
+		ChangedReserve: uint64(n.settings().DiskReserve), EssentialKinds: essentialKinds,
 		InFlightBytes: int(s.InFlightBytes), MemTableBytes: int(s.MemTable), BlockCache: int(s.BlockCache), OpenTimeout: s.OpenTimeout, EncryptionKey: badgerKey, Logger: n.log,
 		Compacting: raiseThreads,
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
+	"github.com/open-autoglm/autoglm/cluster"
+	"github.com/open-autoglm/autoglm/cluster/coordinator"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/node/member"
@@ -17,6 +19,10 @@ const (
 	revisionFile = "settings.json" // in the data directory: the newest revision that this node has applied
 	viewWithin   = 2 * time.Second // for GET /v1/config: then it shows what this node knows
 )
+
+// essentialKinds are the journals that a node may have to create before it can take back a change
+// of disk_reserve.
+var essentialKinds = []string{settings.KindName, audit.KindName, coordinator.Key.Kind, cluster.EncryptionKind}
 
 // WithSettingsSource has a configuration centre decide the settings that change while the cluster runs. All nodes need the same one.
 func WithSettingsSource(s settings.Source) Option { return func(n *Node) { n.settingsSource = s } }

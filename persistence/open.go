@@ -65,7 +65,7 @@ func (s *store) open() (err error) {
 	if s.dir, err = openDataDir(s.opts); err != nil {
 		return err
 	}
-	if s.reserve, err = newReserve(s.dir.path, s.opts.DiskReserve, s.opts.Logger, s.opts.Now); err != nil {
+	if s.reserve, err = newReserve(s.dir.path, &s.opts); err != nil {
 		return dirFault(s.dir.path, err)
 	}
 	log, lost, err := s.verify()
@@ -200,7 +200,7 @@ func (s *store) Space() Space {
 
 var _ ReserveSetter = (*store)(nil)
 
-// SetDiskReserve replaces Options.DiskReserve.
+// SetDiskReserve is part of ReserveSetter.
 func (s *store) SetDiskReserve(bytes uint64) { s.reserve.set(bytes) }
 
 // Close stops everything in the order of the flow, so that each part finds the next one

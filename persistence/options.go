@@ -22,6 +22,12 @@ type Options struct {
 	// DiskReserve is how many bytes of the disk stay free: below it no journal
 	// is created, below half of it nothing is written at all. 512 MiB.
 	DiskReserve uint64
+	// ChangedReserve is the value of ReserveSetter.SetDiskReserve with which the store starts.
+	// 0 means DiskReserve.
+	ChangedReserve uint64
+	// EssentialKinds are the kinds whose journals can be created as long as existing journals can
+	// be written. They are those that an operator needs to change the reserve.
+	EssentialKinds []string
 
 	ApplyWorkers   int           // groups that apply at the same time; 16
 	InFlightCount  int           // Appends of one shard that wait for Raft; 1024

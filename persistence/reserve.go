@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -20,7 +21,8 @@ import (
 // table) before compaction frees any of it.
 type reserve struct {
 	path   string
-	keep   uint64 // bytes that stay free
+	keep   uint64 // bytes that must be free for a new journal
+	own    uint64 // keep, unless it was changed at run time; see base
 	log    *slog.Logger
 	now    func() time.Time
 	statfs func(path string) (free uint64, err error)
@@ -37,8 +39,9 @@ const (
 	writeTimes = 3 // a byte appended takes this many on the disk, for a while
 )
 
-func newReserve(path string, keep uint64, log *slog.Logger, now func() time.Time) (*reserve, error) {
-	r := &reserve{path: path, keep: keep, log: log, now: now, statfs: diskFree}
+func newReserve(path string, o *Options) (*reserve, error) {
+	r := &reserve{path: path, keep: cmp.Or(o.ChangedReserve, o.DiskReserve), own: o.DiskReserve,
+		log: o.Logger, now: o.Now, statfs: diskFree}
 	if _, err := r.look(); err != nil {
 		return nil, err
 	}
@@ -51,6 +54,11 @@ func (r *reserve) set(keep uint64) {
 	defer r.mu.Unlock()
 	r.keep, r.looked = keep, time.Time{}
 }
+
+// base is the reserve from which the limits of all other writes than creates are derived. A change
+// at run time cannot raise it, because the reversal of that change is such a write. The caller
+// holds mu.
+func (r *reserve) base() uint64 { return min(r.keep, r.own) }
 
 func (r *reserve) bytes() uint64 {
 	r.mu.Lock()
@@ -83,7 +91,7 @@ func (r *reserve) admit(updates, creates int) (refused, err error) {
 		}
 	}
 	if updates > 0 {
-		if err := r.fitsLocked(updates+creates, r.keep/2); err != nil {
+		if err := r.fitsLocked(updates+creates, r.base()/2); err != nil {
 			return nil, err
 		}
 	}
@@ -101,7 +109,7 @@ func (r *reserve) room(bytes int) bool {
 			return false
 		}
 	}
-	if r.fitsLocked(bytes, r.keep/4) != nil {
+	if r.fitsLocked(bytes, r.base()/4) != nil {
 		return false
 	}
 	r.written += uint64(bytes) * writeTimes

@@ -41,7 +41,7 @@ func TestReserveAdmits(t *testing.T) {
 		{0, 0, 10, true, false, 0},
 		{0, 0, 0, false, false, 0},
 	} {
-		r := &reserve{keep: keep, log: slog.New(slog.DiscardHandler), now: func() time.Time { return now },
+		r := &reserve{keep: keep, own: keep, log: slog.New(slog.DiscardHandler), now: func() time.Time { return now },
 			statfs: func(string) (uint64, error) { return c.free, nil }}
 		refused, err := r.admit(c.updates, c.creates)
 		require.Equal(t, c.refused, refused != nil, "%+v: %v", c, refused)
@@ -54,4 +54,26 @@ func TestReserveAdmits(t *testing.T) {
 		}
 		require.Equal(t, c.written*writeTimes, r.written, "%+v", c)
 	}
+}
+
+// TestAChangedReserveStopsOnlyCreates has 1000 bytes free, and the node's own reserve is 400.
+func TestAChangedReserveStopsOnlyCreates(t *testing.T) {
+	free := uint64(1000)
+	r := &reserve{keep: 400, own: 400, log: slog.New(slog.DiscardHandler), now: time.Now,
+		statfs: func(string) (uint64, error) { return free, nil }}
+	r.set(1 << 50)
+	refused, err := r.admit(1, 1)
+	require.Equal(t, fault.NoSpace, fault.KindOf(refused))
+	require.NoError(t, err, "the reversal is an update")
+	require.True(t, r.room(1), "a replica must store the reversal")
+
+	free = 90
+	r.set(1 << 50)
+	_, err = r.admit(1, 0)
+	require.Equal(t, fault.NoSpace, fault.KindOf(err), "the node's own reserve still protects the disk")
+	require.False(t, r.room(1))
+
+	r.set(100)
+	_, err = r.admit(1, 0)
+	require.NoError(t, err, "a lower value applies to all writes")
 }

@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -209,7 +210,7 @@ func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done
 		w := &writes[i]
 		if err := w.Check(); err != nil {
 			leave(i, err)
-		} else if w.After == 0 {
+		} else if h.needsReserve(w) {
 			creates += w.Size()
 		} else {
 			updates += w.Size()
@@ -222,7 +223,7 @@ func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done
 	}
 	if refused != nil {
 		for i := range writes {
-			if writes[i].After == 0 && (checks == nil || checks[i] == nil) {
+			if h.needsReserve(&writes[i]) && (checks == nil || checks[i] == nil) {
 				leave(i, refused)
 			}
 		}
@@ -243,6 +244,11 @@ func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done
 	if err != nil {
 		done(nil, err)
 	}
+}
+
+// needsReserve reports whether a write is refused as soon as the disk reserve is reached.
+func (h *shard) needsReserve(w *Write) bool {
+	return w.After == 0 && !slices.Contains(h.limits.EssentialKinds, w.Key.Kind)
 }
 
 // send proposes b and queues w for its answer.

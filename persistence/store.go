@@ -77,6 +77,7 @@ type Store interface {
 
 // ReserveSetter is a Store whose disk reserve can change while it runs. The Store of Open is one.
 type ReserveSetter interface {
-	// SetDiskReserve replaces Options.DiskReserve.
+	// SetDiskReserve replaces the free space below which no journal is created. A value above
+	// Options.DiskReserve stops no other write, so that the change can always be taken back.
 	SetDiskReserve(bytes uint64)
 }

@@ -29,7 +29,7 @@ type Config struct {
 	DataDir     string         `koanf:"data_dir" doc:"Folder for all data of the node. It is created if it does not exist."`
 	NodeID      string         `koanf:"node_id" doc:"Name of this node. Empty: the name in its certificate, or the host name of the machine."`
 	Shards      int            `koanf:"shards" doc:"Number of shards, 1 to 1024. It cannot be changed after data_dir was created. 0: the number in data_dir, or 16 for a new one."`
-	DiskReserve Size           `koanf:"disk_reserve" doc:"Minimum free disk space. Below it, new tasks are refused with status 507. Below half of it, nothing is written." dynamic:"true"`
+	DiskReserve Size           `koanf:"disk_reserve" doc:"Minimum free disk space. Below it, new tasks get status 507." dynamic:"true"`
 	MemoryLimit Size           `koanf:"memory_limit" doc:"Soft memory limit of this process, without its workers. Near the limit, garbage collection runs more often. GOMEMLIMIT has precedence. 0: no limit." dynamic:"true"`
 	Drain       time.Duration  `koanf:"drain" doc:"Maximum time that a stopping node waits for running requests and tasks." dynamic:"true"`
 	HTTP        HTTPConfig     `koanf:"http"`
