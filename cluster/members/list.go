@@ -63,7 +63,7 @@ func Start(opt Options) (*List, error) {
 	d := delegate{l}
 	c.Delegate, c.Events, c.Conflict, c.Merge, c.Alive = d, d, d, d, d
 	c.LogOutput, c.Logger = nil, log.New(newGossipLog(opt.Log, l.table.anyStopping), "", 0)
-	if l.gossip, err = memberlist.Create(c); err != nil {
+	if l.gossip, err = create(c, opt.Log); err != nil {
 		return nil, fault.New(fault.Unavailable, "members.start", net.JoinHostPort(c.BindAddr, ""), "%w", err).
 			WithRemedy("check that the gossip address belongs to this machine and that its port is free for UDP and TCP, and set cluster.advertise")
 	}

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/open-autoglm/autoglm/cluster/connlimit"
 	"github.com/open-autoglm/autoglm/cluster/mesh/internal/wire"
 	"github.com/open-autoglm/autoglm/cluster/pki/pkitest"
 )
@@ -230,7 +231,7 @@ func TestAttacksAreRefusedAndTheNodeLives(t *testing.T) {
 		})
 		t.Run("silence", func(t *testing.T) { // more connections than may be half way in, and none says a word
 			var silent []*net.TCPConn
-			for range handshakesMax + 8 {
+			for range connlimit.ClusterPortMax() + 8 {
 				c, err := net.Dial("tcp", a.addr)
 				require.NoError(t, err)
 				defer c.Close()

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/open-autoglm/autoglm/cluster/connlimit"
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -25,7 +26,6 @@ const (
 	pingMax       = 3 * time.Second
 	restMin       = 50 * time.Millisecond // between two tries to reach a node; doubled with each failure
 	restMax       = time.Second
-	handshakesMax = 64 // of strangers at once
 	handshakeMax  = 3 * time.Second
 	batchBytesMax = batchMax*letterMax + 1<<20
 	answerBytes   = 64 << 10 // what a server says on a stream that only carries letters to it
@@ -38,7 +38,8 @@ type links struct {
 	resolve func(node string) (addr string, ok bool)
 	lost    func(node string, err error) // called without a lock
 	log     *slog.Logger
-	gate    chan struct{} // handshakesMax tokens of the listener
+
+	unproven *connlimit.Table // These connections of the listener are in their TLS handshake.
 
 	stopping func(node string) bool // see Options.Stopping
 
@@ -58,7 +59,8 @@ type link struct {
 }
 
 func newLinks(id *pki.Identity, resolve func(string) (string, bool), lost func(string, error), log *slog.Logger) *links {
-	return &links{id: id, resolve: resolve, lost: lost, log: log, gate: make(chan struct{}, handshakesMax), by: map[string]*link{}}
+	return &links{id: id, resolve: resolve, lost: lost, log: log, by: map[string]*link{},
+		unproven: connlimit.New("actor messages", connlimit.ClusterPortMax, log)}
 }
 
 // of returns the link to a node; the caller holds mu.
@@ -253,13 +255,11 @@ func (c *creds) ClientHandshake(ctx context.Context, node string, raw net.Conn) 
 
 // ServerHandshake bounds how many strangers may be half way in.
 func (c *creds) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	select {
-	case c.links.gate <- struct{}{}:
-		defer func() { <-c.links.gate }()
-	default:
-		raw.Close()
-		return nil, nil, fault.New(fault.Overloaded, "mesh.accept", raw.RemoteAddr().String(), "too many TLS handshakes: the limit handshakesMax is %d", handshakesMax)
+	counted := c.links.unproven.Add(raw)
+	if counted == nil {
+		return nil, nil, fault.New(fault.Overloaded, "mesh.accept", raw.RemoteAddr().String(), "too many TLS handshakes")
 	}
+	defer counted.Remove()
 	return credentials.NewTLS(c.links.id.Server()).ServerHandshake(raw)
 }
 

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/open-autoglm/autoglm/cluster/connlimit"
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -18,7 +19,6 @@ import (
 
 const (
 	handshakeMax  = 3 * time.Second // TCP and TLS; also how long a proven connection waits for Accept
-	handshakesMax = 64              // strangers at once
 	connsMax      = 1024            // connections at once, in both directions
 	acceptRest    = 10 * time.Millisecond
 	acceptRestMax = time.Second // when accepting fails: out of file descriptors, say
@@ -47,7 +47,7 @@ type Network struct {
 	log      *slog.Logger
 	listener net.Listener
 	proven   chan inbound
-	slots    chan struct{} // handshakesMax
+	unproven *connlimit.Table // These connections are in their TLS handshake.
 	ctx      context.Context
 	cancel   context.CancelFunc
 	work     sync.WaitGroup
@@ -78,8 +78,9 @@ func Listen(o Options) (*Network, error) {
 	if err != nil {
 		return nil, fault.New(fault.Unavailable, "raftnet.listen", o.Listen, "%w", err).WithRemedy("use an address of this machine and a free port")
 	}
-	n := &Network{opts: o, log: o.Log, listener: l, proven: make(chan inbound), slots: make(chan struct{}, handshakesMax),
-		conns: map[*conn]struct{}{}, told: map[string]time.Time{}}
+	n := &Network{opts: o, log: o.Log, listener: l, proven: make(chan inbound),
+		unproven: connlimit.New("Raft", connlimit.ClusterPortMax, o.Log),
+		conns:    map[*conn]struct{}{}, told: map[string]time.Time{}}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.work.Go(n.accept)
 	return n, nil
@@ -179,21 +180,14 @@ func (n *Network) accept() {
 			rest = min(2*rest, acceptRestMax)
 			continue
 		}
-		select {
-		case n.slots <- struct{}{}:
-			n.work.Go(func() {
-				defer func() { <-n.slots }()
-				n.admit(raw)
-			})
-		default:
-			raw.Close()
-			n.refused(host(raw), fault.New(fault.Overloaded, "raftnet.accept", host(raw), "too many TLS handshakes: the limit handshakesMax is %d", handshakesMax))
+		if c := n.unproven.Add(raw); c != nil {
+			n.work.Go(func() { n.admit(c) })
 		}
 	}
 }
 
 // admit lets a stranger prove its name, in time, and hands the connection to Accept.
-func (n *Network) admit(raw net.Conn) {
+func (n *Network) admit(raw *connlimit.Conn) {
 	ctx, cancel := context.WithTimeout(n.ctx, handshakeMax)
 	defer cancel()
 	c := tls.Server(raw, n.opts.TLS.Server())
@@ -202,6 +196,7 @@ func (n *Network) admit(raw net.Conn) {
 		n.refused(host(raw), err)
 		return
 	}
+	raw.Remove()
 	name, err := pki.PeerName(c.ConnectionState())
 	var node string
 	if err == nil {

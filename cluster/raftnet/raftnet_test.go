@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/open-autoglm/autoglm/cluster/connlimit"
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/cluster/pki/pkitest"
 	"github.com/open-autoglm/autoglm/cluster/ports"
@@ -255,9 +256,8 @@ func TestStrangersAreBoundedInNumberAndTime(t *testing.T) {
 	w := newWorld()
 	rec := newRecords()
 	a, b := listen(t, w, pkitest.Load(t, dir, "a"), slog.New(rec)), listen(t, w, pkitest.Load(t, dir, "b"), nil)
-	begin := time.Now()
 	var silent []net.Conn
-	for range handshakesMax { // half a hello each, and then nothing
+	for range connlimit.ClusterPortMax() + 8 { // half a hello each, and then nothing
 		c, err := net.Dial("tcp", a.Addr())
 		require.NoError(t, err)
 		defer c.Close()
@@ -265,19 +265,14 @@ func TestStrangersAreBoundedInNumberAndTime(t *testing.T) {
 		require.NoError(t, err)
 		silent = append(silent, c)
 	}
-	one, err := net.Dial("tcp", a.Addr()) // too many: closed at once
-	require.NoError(t, err)
-	defer one.Close()
-	ended(t, one)
-	rec.wait(t, "handshakesMax")
-	require.Less(t, time.Since(begin), handshakeMax, "before any of the others ran out of time")
-	for _, c := range silent {
-		ended(t, c)
-	}
-	_, err = b.Dial(within(t), "id-a")
+	rec.wait(t, "too many connections")
+	_, err := b.Dial(within(t), "id-a") // A peer does not have to wait until the strangers time out.
 	require.NoError(t, err)
 	_, who := accept(t, a)
 	require.Equal(t, "id-b", who)
+	for _, c := range silent {
+		ended(t, c)
+	}
 
 	unheard, err := b.Dial(within(t), "id-a") // proven, and nobody accepts
 	require.NoError(t, err)
