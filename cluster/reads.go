@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"runtime"
 	"sync"
 	"time"
 
@@ -83,12 +83,25 @@ func serveRead(ctx context.Context, _ string, o *Owner, body []byte) ([]byte, er
 // ReadAll reads the journals of one shard from their starts, as many of the first keys as one answer holds, and at
 // least one. It is the owner's view without a barrier, like Scan: for lists.
 func (r *Router) ReadAll(ctx context.Context, shard int, keys []persistence.Key) (logs []persistence.Log, err error) {
-	ask, err := json.Marshal(keys)
+	return r.ReadUpTo(ctx, shard, keys, scanBytes)
+}
+
+// ReadUpTo is ReadAll with a smaller answer: the journals have at most size bytes together, unless
+// the first one alone has more. An owner with an older version may answer as for ReadAll.
+func (r *Router) ReadUpTo(ctx context.Context, shard int, keys []persistence.Key, size int) (logs []persistence.Log, err error) {
+	asked := make([]keyAsk, len(keys))
+	for i, key := range keys {
+		asked[i].Key = key
+	}
+	if len(asked) > 0 {
+		asked[0].Bytes = max(size, 1)
+	}
+	ask, err := json.Marshal(asked)
 	if err != nil {
 		return nil, fault.New(fault.Invalid, "cluster.read", "", "%w", err)
 	}
 	body, err := r.CallOwner(ctx, shard, opReadAll, ask, func(_ context.Context, o *Owner) error {
-		logs, err = o.readAll(keys)
+		logs, err = o.readAll(asked)
 		return err
 	})
 	if err == nil && body != nil {
@@ -100,24 +113,38 @@ func (r *Router) ReadAll(ctx context.Context, shard int, keys []persistence.Key)
 	return logs, err
 }
 
-func (o *Owner) readAll(keys []persistence.Key) (logs []persistence.Log, err error) {
-	for size, i := 0, 0; i < len(keys) && (i == 0 || size < scanBytes); i++ {
-		runtime.Gosched() // short requests go first: each of their steps would wait for a processor
-		l, err := o.Read(keys[i], 0)
+// keyAsk is an element of the request of opReadAll. Older versions know only its Key.
+type keyAsk struct {
+	persistence.Key
+	Bytes int `json:"bytes,omitempty"` // The first element has the size limit of the answer.
+}
+
+func (o *Owner) readAll(keys []keyAsk) (logs []persistence.Log, err error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	var pace Pacer
+	left := min(cmp.Or(keys[0].Bytes, scanBytes), scanBytes)
+	for _, k := range keys {
+		l, err := o.Read(k.Key, 0)
 		if err != nil {
 			return nil, err
 		}
-		size += len(l.Snap)
-		for _, row := range l.Rows {
-			size += len(row.Data)
+		size := l.Size()
+		pace.Did(size)
+		if left -= size; left < 0 && len(logs) > 0 {
+			break
 		}
 		logs = append(logs, l)
+		if left < size { // The next journal is probably too large as well.
+			break
+		}
 	}
 	return logs, nil
 }
 
 func serveReadAll(_ context.Context, _ string, o *Owner, body []byte) ([]byte, error) {
-	var keys []persistence.Key
+	var keys []keyAsk
 	if err := decodeAsk(body, &keys); err != nil {
 		return nil, err
 	}

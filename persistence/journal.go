@@ -96,6 +96,15 @@ type Log struct {
 	Last    uint64 // SnapSeq <= Last
 }
 
+// Size returns the bytes of the snapshot and the rows.
+func (l Log) Size() int {
+	n := len(l.Snap)
+	for _, row := range l.Rows {
+		n += len(row.Data)
+	}
+	return n
+}
+
 // Journal is the durable memory of one shard, as its owner sees it.
 //
 // Append and Acquire go through Raft: they return after a quorum has them on

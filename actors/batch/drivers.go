@@ -26,7 +26,7 @@ type Router interface {
 	Ask(ctx context.Context, key persistence.Key, msg any) (any, error)
 	Create(ctx context.Context, writes []persistence.Write) []error
 	Read(ctx context.Context, key persistence.Key, after uint64) (persistence.Log, error)
-	ReadAll(ctx context.Context, shard int, keys []persistence.Key) ([]persistence.Log, error)
+	ReadUpTo(ctx context.Context, shard int, keys []persistence.Key, size int) ([]persistence.Log, error)
 	Scan(ctx context.Context, shard int, index string, from, to []byte, limit int) (cluster.Page, error)
 	Newest(ctx context.Context, index string, from []byte, limit int, keep func(cluster.IndexRow) bool) ([]cluster.IndexRow, error)
 	Watch(key persistence.Key) (<-chan struct{}, func())

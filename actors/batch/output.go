@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -191,14 +192,12 @@ func (o *output) render(rows []lineRow) error {
 	for i, r := range rows {
 		ids[i] = LineID(o.id, r.number)
 	}
-	recs, err := o.b.records(o.ctx, ids)
+	lines := make([][]byte, len(rows)) // Only the lines are kept, because prompts can be much larger.
+	err := o.b.eachRecord(o.ctx, ids, func(i int, r *task.Record) { lines[i] = taskactor.AppendSized(r, nil, ids[i], rows[i].Size) })
 	if err != nil {
 		return err
 	}
-	buf := make([]byte, 0, outputBytes/4)
-	for i := range rows {
-		buf = taskactor.AppendSized(&recs[i], buf, ids[i], rows[i].Size)
-	}
+	buf := slices.Concat(lines...)
 	cut := min(o.skip, int64(len(buf)))
 	o.skip -= cut
 	o.buf = buf[cut:]
@@ -207,35 +206,42 @@ func (o *output) render(rows []lineRow) error {
 
 // records reads tasks, those of each shard together. One that is not there has no state.
 func (b *Batches) records(ctx context.Context, ids []string) ([]task.Record, error) {
+	recs := make([]task.Record, len(ids))
+	return recs, b.eachRecord(ctx, ids, func(i int, r *task.Record) { recs[i] = *r })
+}
+
+// eachRecord calls f with the task of each id, in parallel for different shards.
+func (b *Batches) eachRecord(ctx context.Context, ids []string, f func(i int, r *task.Record)) error {
 	byShard := map[int][]int{}
 	for i, id := range ids {
 		shard := b.o.Router.ShardOf(taskactor.Key(id))
 		byShard[shard] = append(byShard[shard], i)
 	}
-	recs := make([]task.Record, len(ids))
 	errs := make([]error, b.o.Router.Shards())
 	var wg sync.WaitGroup
 	for shard, at := range byShard {
-		wg.Go(func() { errs[shard] = b.load(ctx, shard, at, ids, recs) })
+		wg.Go(func() { errs[shard] = b.load(ctx, shard, at, ids, f) })
 	}
 	wg.Wait()
-	return recs, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
-func (b *Batches) load(ctx context.Context, shard int, at []int, ids []string, recs []task.Record) error {
+func (b *Batches) load(ctx context.Context, shard int, at []int, ids []string, f func(int, *task.Record)) error {
 	for len(at) > 0 {
 		keys := make([]persistence.Key, len(at))
 		for i, x := range at {
 			keys[i] = taskactor.Key(ids[x])
 		}
-		logs, err := b.o.Router.ReadAll(ctx, shard, keys)
+		logs, err := b.o.Router.ReadUpTo(ctx, shard, keys, outputBytes/b.o.Router.Shards())
 		if err != nil {
 			return err
 		}
 		for i, l := range logs {
-			if recs[at[i]], _, err = b.o.Tasks.Fold(keys[i].ID, l); err != nil {
+			r, _, err := b.o.Tasks.Fold(keys[i].ID, l)
+			if err != nil {
 				return err
 			}
+			f(at[i], &r)
 		}
 		at = at[len(logs):]
 	}

@@ -97,7 +97,7 @@ func (s *Service) Bulk(ctx context.Context, a Action, q Query, reason string) (b
 		return q.Cursor
 	}
 	for begun := time.Now(); b.Matched < bulkMax; {
-		q.Limit, q.Within = min(bulkPage, bulkMax-b.Matched), bulkSearch
+		q.Limit, q.Within, q.Brief = min(bulkPage, bulkMax-b.Matched), bulkSearch, true
 		page, err := s.Search(ctx, q)
 		if err == nil {
 			err = b.add(page.Items, act(page.Items))

@@ -17,6 +17,8 @@ const (
 	pageBytes = 16 << 20 // of the tasks of one page, as sizeOf counts them
 	scanMax   = 20_000   // tasks read for one page: a page may be short and still have a next
 	skipMax   = 500_000  // index rows for one page whose tasks need not be read
+
+	briefPageBytes = 4 << 20 // A page of a Brief query keeps this many bytes.
 )
 
 // List returns a page of tasks, and the cursor of the next one.
@@ -93,12 +95,17 @@ type look struct {
 	rest  bool        // the indexes may have more
 	found Page
 
+	kept    int // These are the bytes that the page of a Brief query keeps.
+	largest int // This is the size of the largest task that was read.
+
 	counts bool // the tasks are counted, not kept
 	n      int  // of them
 }
 
 // full tells whether the page has no room for another task.
-func (l *look) full() bool { return len(l.found.Items) == l.q.Limit || l.size >= pageBytes }
+func (l *look) full() bool {
+	return len(l.found.Items) == l.q.Limit || l.size >= pageBytes || l.kept >= briefPageBytes
+}
 
 // more tells whether the page needs a cursor for what follows, after a search that ended with err. An error is none once the time is over: a read was cut off then.
 func (l *look) more(err error) bool {
@@ -133,7 +140,8 @@ func (l *look) page(ctx context.Context, ss []*stream, wanted func(tenant string
 			passed(st)
 			return true, nil
 		}
-		if r.rec == nil && l.q.Filtered() { // many may be read for few: all shards at once
+		// A filter may read many tasks to find few, so all shards read small tasks at once.
+		if r.rec == nil && l.q.Filtered() && l.read > 0 && l.largest <= st.bytes {
 			if err := loadHeads(ss); err != nil {
 				return false, err
 			}
@@ -144,6 +152,9 @@ func (l *look) page(ctx context.Context, ss []*stream, wanted func(tenant string
 		}
 		l.found.Searched++
 		l.read++
+		if rec != nil {
+			l.largest = max(l.largest, sizeOf(rec))
+		}
 		st.pop()
 		passed(st)
 		switch {
@@ -151,8 +162,12 @@ func (l *look) page(ctx context.Context, ss []*stream, wanted func(tenant string
 		case l.counts:
 			l.n++
 		default:
-			l.found.Items = append(l.found.Items, Item{ID: id, Tenant: name, Record: rec})
 			l.size += sizeOf(rec)
+			if l.q.Brief {
+				rec = brief(rec)
+				l.kept += sizeOf(rec)
+			}
+			l.found.Items = append(l.found.Items, Item{ID: id, Tenant: name, Record: rec})
 		}
 		return true, nil
 	})
@@ -180,7 +195,20 @@ func sizeOf(r *task.Record) int {
 	for i := range r.Answers {
 		n += len(r.Answers[i].Text) + len(r.Answers[i].Body)
 	}
+	if r.Error != nil {
+		n += len(r.Error.Message)
+	}
 	return n
+}
+
+// brief returns what lists show of a task, and what actions on many tasks need.
+func brief(r *task.Record) *task.Record {
+	b := &task.Record{State: r.State, Version: r.Version, Model: r.Model, Line: r.Line, Attempt: r.Attempt, Error: r.Error,
+		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, EndedAt: r.EndedAt, RetriedAs: r.RetriedAs}
+	if s := r.Spec; s != nil {
+		b.Spec = &task.Spec{Model: s.Model, Metadata: s.Metadata, Priority: s.Priority, RetryOf: s.RetryOf}
+	}
+	return b
 }
 
 // matches holds a record against the filters. The state is checked again: the task

@@ -83,6 +83,7 @@ func tooMany(tenants, shards int) error {
 func begin(ctx context.Context, ss []*stream, limit int) error {
 	for _, st := range ss {
 		st.few, st.ahead = max(allRowsMin, limit/len(ss)), min(st.ahead, 1+limit/len(ss))
+		st.bytes = aheadBytes / len(ss)
 	}
 	return heads(ctx, ss)
 }

@@ -49,6 +49,9 @@ func (s *Service) walk(ctx context.Context, q resultsQuery, f func(Item) bool) (
 	if err == nil && q.upTo != "" {
 		ss, err = upTo(ss, q.upTo, q.batch)
 	}
+	if err == nil {
+		err = heads(ctx, ss)
+	}
 	if err != nil {
 		return q.after, err
 	}

@@ -94,6 +94,8 @@ type Query struct {
 	Batch     string    // only lines of this batch; not with All
 	Reference []string  // with one of these as the custom_id of a batch's line or as the trace id; nil any
 
+	Brief bool // The records of the page have no prompts, answers and attempts; see brief.
+
 	Newest bool          // the newest first, also where a state has another order
 	Within time.Duration // the time after which the page has what was found so far; 0: no limit
 }

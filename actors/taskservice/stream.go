@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"runtime"
 	"sync"
 	"time"
 
@@ -19,6 +18,8 @@ import (
 const (
 	resultsPage  = 256 // rows read from a shard at a time
 	recordsAhead = 32  // tasks read from a shard at a time
+
+	aheadBytes = 2 << 20 // The tasks that one list or stream reads ahead have this size together.
 )
 
 // stream is one shard's index rows in order, read ahead a little, with the tasks they are of.
@@ -31,6 +32,7 @@ type stream struct {
 	ended bool
 	ahead int // tasks read at a time
 	few   int // rows read at a time; 0: resultsPage
+	bytes int // This is the stream's share of aheadBytes.
 	read  func(from []byte, n int) (rows []indexRow, ended bool, err error)
 	load  func(ids []string) ([]*task.Record, error) // of the first of them, at least one
 }
@@ -86,6 +88,7 @@ func (s *stream) record() (*task.Record, error) {
 
 func (s *stream) pop() {
 	s.last = s.rows[0].key
+	s.rows[0].rec = nil // The array would keep the task in memory.
 	s.rows = s.rows[1:]
 }
 
@@ -140,7 +143,7 @@ func merge(ss []*stream, f func(s *stream, r *indexRow) (bool, error)) error {
 func (s *Service) streams(ctx context.Context, cur cursor, sp span, settled func(time.Time) []byte) []*stream {
 	ss := make([]*stream, s.o.Shards)
 	for n := range ss {
-		st := &stream{shard: n, last: cur[n], first: sp.from, back: sp.back, ahead: recordsAhead}
+		st := &stream{shard: n, last: cur[n], first: sp.from, back: sp.back, ahead: recordsAhead, bytes: aheadBytes / len(ss)}
 		scan := func(from, to []byte, max int) (cluster.Page, error) {
 			return s.o.System.Router.Scan(ctx, n, sp.index, from, to, max)
 		}
@@ -176,25 +179,26 @@ func (s *Service) streams(ctx context.Context, cur cursor, sp span, settled func
 				return rows, p.Ended || len(rows) == 0, err
 			}
 		}
-		st.load = func(ids []string) ([]*task.Record, error) { return s.records(ctx, n, ids) }
+		st.load = func(ids []string) ([]*task.Record, error) { return s.records(ctx, n, ids, st.bytes) }
 		ss[n] = st
 	}
 	return ss
 }
 
-// records returns the first of some tasks of a shard, at least one.
-func (s *Service) records(ctx context.Context, shard int, ids []string) ([]*task.Record, error) {
+// records returns the first of some tasks of a shard, at least one, and else at most size bytes.
+func (s *Service) records(ctx context.Context, shard int, ids []string, size int) ([]*task.Record, error) {
 	keys := make([]persistence.Key, len(ids))
 	for i, id := range ids {
 		keys[i] = taskactor.Key(id)
 	}
-	logs, err := s.o.System.Router.ReadAll(ctx, shard, keys)
+	logs, err := s.o.System.Router.ReadUpTo(ctx, shard, keys, size)
 	if err != nil {
 		return nil, err
 	}
 	recs := make([]*task.Record, len(logs))
+	var pace cluster.Pacer
 	for i, l := range logs {
-		runtime.Gosched() // a long list must not hold up short requests: each of their steps would wait for a processor
+		pace.Did(l.Size())
 		r, _, err := s.o.System.Tasks.Fold(ids[i], l)
 		if err != nil {
 			return nil, err
