@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"math"
 	"mime"
 	"net/http"
 	"strings"
@@ -21,7 +22,7 @@ const (
 
 // bodiesMax returns http.bodies_max, or more where a tenant could otherwise never send the largest body or line.
 func bodiesMax(l Limits) int64 {
-	return max(l.BodiesMax, 2*(max(l.BodyMax, int64(l.LineMax))+lineSmall))
+	return max(l.BodiesMax, 2*(min(max(l.BodyMax, int64(l.LineMax)), math.MaxInt64/4)+lineSmall))
 }
 
 type parsedKey struct{}
@@ -36,12 +37,12 @@ func parsed(ctx context.Context) {
 // weigh lets a request with a body that is read as a whole begin once there is room for it in http.bodies_max. It waits for http.read_timeout at most.
 func (s *Server) weigh(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Body == nil || r.Body == http.NoBody || streamed(r) {
+		if r.Body == nil || r.Body == http.NoBody || streamed(r) || managesConfig(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
 		who, in := access.From(r.Context()), *r
-		size := weight(&in, s.limits().BodyMax)
+		size := weight(&in, min(s.limits().BodyMax, math.MaxInt64/4))
 		if p, _ := s.bodies.add(who, size); p != nil {
 			ctx, cancel := context.WithTimeout(r.Context(), s.limits().ReadTimeout)
 			p = s.bodies.wait(who, size, ctx.Done(), s.closing)

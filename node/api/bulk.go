@@ -64,7 +64,7 @@ func (s *Server) bulk(ctx context.Context, in *bulkInput) (*bulkOutput, error) {
 	if errors.Is(err, errCrowded) {
 		err = overloaded("the number of actions on many tasks of one tenant", bulksMax).With("bulksMax", "send one request at a time")
 	}
-	if err != nil {
+	if leave, err = withMemory(ctx, leave, err); err != nil {
 		return nil, s.problem(ctx, err)
 	}
 	defer leave()

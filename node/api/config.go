@@ -13,6 +13,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -20,6 +21,22 @@ import (
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
+
+// The operator's requests about settings have fixed limits, so that no setting can keep them out.
+const (
+	configRequestsMax = 64
+	configWait        = time.Minute // The parameter wait may be this long, whatever http.wait_max is.
+)
+
+// managesConfig reports whether the operator reads or changes the settings with this request.
+func managesConfig(r *http.Request) bool {
+	switch r.URL.Path {
+	case "/v1/config", "/v1/config/history", "/v1/config/revert":
+		who := access.From(r.Context())
+		return who.Operator() && who.Role == apikey.Admin
+	}
+	return false
+}
 
 // Config is what the routes of settings need of the node.
 type Config interface {
@@ -77,8 +94,9 @@ func (s *Server) getConfig(ctx context.Context, in *configInput) (*configOutput,
 	var wait time.Duration
 	var err error
 	if in.Wait != "" {
-		if wait, err = parse.Duration(in.Wait); err != nil || wait < 0 || wait > s.limits().WaitMax {
-			return nil, s.problem(ctx, invalid("wait", "is %q: use 0s to %v", in.Wait, s.limits().WaitMax))
+		most := max(s.limits().WaitMax, configWait)
+		if wait, err = parse.Duration(in.Wait); err != nil || wait < 0 || wait > most {
+			return nil, s.problem(ctx, invalid("wait", "is %q: use 0s to %v", in.Wait, most))
 		}
 	}
 	c, err := s.config.Config(ctx, in.Revision, wait)

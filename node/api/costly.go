@@ -27,7 +27,7 @@ func (s *Server) look(ctx context.Context) (leave func(), err error) {
 	if errors.Is(err, errCrowded) {
 		err = overloaded("the number of summaries and explanations of one tenant", looksMax).With("looksMax", "wait for Retry-After, and send one request at a time")
 	}
-	return leave, err
+	return withMemory(ctx, leave, err)
 }
 
 // filter lets a request for a filtered list begin at its turn; leave ends it. within bounds the wait of one that is in a hurry, unless it is 0.
@@ -49,7 +49,19 @@ func (s *Server) table(ctx context.Context) (leave func(), err error) {
 	if errors.Is(err, errCrowded) {
 		err = overloaded("the number of tables that one tenant reads at once", tablesMax).With("tablesMax", "read fewer tables at once")
 	}
-	return leave, err
+	return withMemory(ctx, leave, err)
+}
+
+// withMemory reserves the memory of a read for a request that has got its turn, unless err is set.
+func withMemory(ctx context.Context, leave func(), err error) (func(), error) {
+	if err != nil {
+		return nil, err
+	}
+	if err := reserveRead(ctx, listsWait); err != nil {
+		leave()
+		return nil, err
+	}
+	return leave, nil
 }
 
 var errCrowded = errors.New("the tenant has too many requests of this kind")

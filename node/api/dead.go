@@ -78,7 +78,7 @@ func (s *Server) summarizeDead(ctx context.Context, in *DeadFilter) (*deadSummar
 		return nil, s.problem(ctx, err)
 	}
 	defer leave()
-	q.Limit = 1000
+	q.Limit, q.Brief = 1000, true
 	var g deadGroups
 	for g.total < deadMax {
 		items, next, err := s.svc.List(own, q)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/open-autoglm/autoglm/cluster/connlimit"
 	"github.com/open-autoglm/autoglm/node/api/openai"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -43,6 +45,9 @@ type Front struct {
 	closing   chan struct{} // closed with the port: streams end
 	closeOnce sync.Once
 
+	table   *connlimit.Table
+	ceiling atomic.Int64 // This is the limit of connections if the process has enough descriptors.
+
 	mu    sync.Mutex
 	l     *closingListener // nil before Serve
 	conns map[net.Conn]http.ConnState
@@ -52,7 +57,8 @@ type Front struct {
 // NewFront makes a port that is not listening yet; secure nil: without TLS. waiting says what the node waits for until Open.
 func NewFront(lim Limits, log *slog.Logger, secure *tls.Config, waiting func() string) *Front {
 	f := &Front{waiting: waiting, leaving: make(chan struct{}), closing: make(chan struct{}), conns: map[net.Conn]http.ConnState{}, moved: make(chan struct{}, 1)}
-	f.grace.Store(int64(lim.StopGrace))
+	f.setLimits(lim)
+	f.table = connlimit.New("API", f.connectionsMax, log)
 	f.http = &http.Server{
 		Handler:           f,
 		ReadHeaderTimeout: lim.ReadTimeout,
@@ -64,11 +70,18 @@ func NewFront(lim Limits, log *slog.Logger, secure *tls.Config, waiting func() s
 		Protocols:         new(http.Protocols),
 		TLSConfig:         secure,
 		ConnState:         f.connected,
+		ConnContext:       withConnection,
 	}
 	f.http.Protocols.SetHTTP1(true)
 	f.http.Protocols.SetHTTP2(secure != nil)
 	f.http.Protocols.SetUnencryptedHTTP2(secure == nil) // gRPC clients on loopback, and behind a proxy that ends TLS
 	return f
+}
+
+// setLimits applies the limits that can change while the port is open.
+func (f *Front) setLimits(l Limits) {
+	f.grace.Store(int64(l.StopGrace))
+	f.ceiling.Store(max(connectionsCeiling, 2*int64(min(l.RequestsMax, math.MaxInt32/2))))
 }
 
 // Open serves the API from now on.
@@ -116,7 +129,7 @@ func (f *Front) starting(w http.ResponseWriter, r *http.Request) {
 
 // Serve answers requests on l until Shutdown, and then returns nil.
 func (f *Front) Serve(l net.Listener) error {
-	cl := &closingListener{Listener: l, closed: make(chan struct{})}
+	cl := &closingListener{Listener: l, table: f.table, closed: make(chan struct{})}
 	f.mu.Lock()
 	f.l = cl
 	f.mu.Unlock()
@@ -221,13 +234,27 @@ func (f *Front) connected(c net.Conn, s http.ConnState) {
 // the kernel has completed in the meantime would be reset.
 type closingListener struct {
 	net.Listener
+	table  *connlimit.Table
 	once   sync.Once
 	closed chan struct{}
 	over   atomic.Int64 // end of the sweep, Unix nanoseconds
 }
 
-// Accept returns net.ErrClosed after the last call, once nobody comes any more.
+// Accept returns the next connection for which the table has room.
 func (l *closingListener) Accept() (net.Conn, error) {
+	for {
+		raw, err := l.accept()
+		if err != nil {
+			return nil, err
+		}
+		if c := l.table.Add(raw); c != nil {
+			return c, nil
+		}
+	}
+}
+
+// accept returns net.ErrClosed after the last call, once nobody comes any more.
+func (l *closingListener) accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if errors.Is(err, os.ErrDeadlineExceeded) && time.Now().UnixNano() < l.over.Load() && l.setDeadline(sweepWait) {
 		c, err = l.Listener.Accept() // a deadline that is over fails without a look at who came meanwhile

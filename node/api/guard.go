@@ -38,17 +38,32 @@ func (s *Server) guard(next http.Handler) http.Handler {
 // limit bounds the requests served at once, of callers that are known by now. Probes and metrics always pass: an operator must see an overload.
 func (s *Server) limit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		who := access.From(r.Context())
+		known := who.Tenant != "" || s.open()
+		if known {
+			defer useConnection(r.Context())()
+		}
 		switch r.URL.Path {
 		case "/healthz", "/readyz", "/metrics", prometheusRoute:
 			next.ServeHTTP(w, r)
 			return
 		}
-		release, p := s.requests.take(access.From(r.Context()), 1)
-		if p != nil {
-			s.refuse(w, r, p)
-			return
+		needed := []*slots{s.requests}
+		switch {
+		case managesConfig(r):
+			needed = []*slots{s.configs}
+		case known && r.ProtoMajor == 1: // The request keeps its connection from being closed.
+			s.connections.resize(s.front.busyMax())
+			needed = append(needed, s.connections)
 		}
-		defer release()
+		for _, limit := range needed {
+			release, p := limit.take(who, 1)
+			if p != nil {
+				s.refuse(w, r, p)
+				return
+			}
+			defer release()
+		}
 		next.ServeHTTP(w, r)
 	})
 }

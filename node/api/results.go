@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"time"
@@ -39,7 +40,10 @@ func (s *Server) results(w http.ResponseWriter, r *http.Request) {
 	}
 	defer release()
 	cursor := f.cursor
-	page, cursor, err := s.page(r, f, cursor)
+	var page *resultPage
+	if err = reserveRead(r.Context(), listsWait); err == nil {
+		page, cursor, err = s.page(r, f, cursor)
+	}
 	if err != nil { // nothing is sent yet: a bad cursor gets its status
 		s.refuse(w, r, err)
 		return
@@ -53,18 +57,29 @@ func (s *Server) results(w http.ResponseWriter, r *http.Request) {
 				out.add(wire.Result{Cursor: cursor})
 			}
 			out.buf.Write(textio.Escape(page.text.Bytes()))
+			page.text = bytes.Buffer{}
 			quiet = time.Now()
 			if out.flush() != nil {
 				return
 			}
+			out.buf = bytes.Buffer{} // A stream that waits keeps no page in memory.
 		}
+		releaseRead(r.Context())
 		if page.end && !f.follow {
 			break
 		}
 		if page.end && !s.pause(r, s.limits().ResultsPoll) {
 			break
 		}
-		if page, cursor, err = s.page(r, f, cursor); err != nil {
+		err = reserveRead(r.Context(), s.limits().Heartbeat)
+		if errors.Is(err, errNoMemory) { // The stream sends a sign of life and waits again.
+			page = &resultPage{end: f.follow}
+			continue
+		}
+		if err == nil {
+			page, cursor, err = s.page(r, f, cursor)
+		}
+		if err != nil {
 			s.log.Warn("stream of results ended with an error", "request_id", requestID(r.Context()), "trace_id", trace.From(r.Context()).ID(), "err", err)
 			panic(http.ErrAbortHandler) // a cut stream: the client goes on from its cursor
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/open-autoglm/autoglm/cluster/members"
 	"github.com/open-autoglm/autoglm/cluster/trace"
 	"github.com/open-autoglm/autoglm/node/access"
+	"github.com/open-autoglm/autoglm/node/api/limits"
 	"github.com/open-autoglm/autoglm/node/api/openai"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
@@ -62,6 +63,10 @@ type Server struct {
 	bulks    crowds          // actions on many tasks, by tenant
 	costly   crowds          // other requests that read much, by tenant
 	closing  <-chan struct{} // closed with the port: streams end
+
+	configs     *slots         // The operator's requests about settings use these instead of requests.
+	connections *slots         // These are the HTTP/1 connections with a request in progress.
+	reads       *limits.Budget // This is the memory of lists and streams, ListsMax.
 }
 
 // Option changes a Server before it starts.
@@ -120,6 +125,8 @@ func New(svc Service, opts ...Option) (*Server, error) {
 	}
 	s.requests, s.streams = newSlots("http.requests_max", int64(lim.RequestsMax)), newSlots("http.streams_max", int64(lim.StreamsMax))
 	s.bodies = newSlots("http.bodies_max", bodiesMax(*lim))
+	s.configs, s.connections = newSlots("configRequestsMax", configRequestsMax), newSlots(connectionsLimit, 0)
+	s.reads = limits.NewBudget(lim.ListsMax)
 	own := s.front == nil
 	if own {
 		s.front = NewFront(*lim, s.log, nil, func() string { return "" })
@@ -129,7 +136,10 @@ func New(svc Service, opts ...Option) (*Server, error) {
 	if err := s.routes(mux); err != nil {
 		return nil, fmt.Errorf("api.new: %w", err)
 	}
-	observed, err := s.observe(s.guard(s.admit(s.limit(s.weigh(mux)))))
+	if err := s.registerLimits(); err != nil {
+		return nil, fmt.Errorf("api.new: %w", err)
+	}
+	observed, err := s.observe(s.guard(s.admit(s.limit(s.weigh(s.budgeted(mux))))))
 	if err != nil {
 		return nil, fmt.Errorf("api.new: %w", err)
 	}
@@ -153,7 +163,8 @@ func (s *Server) SetLimits(l Limits) error {
 	s.requests.resize(int64(l.RequestsMax))
 	s.streams.resize(int64(l.StreamsMax))
 	s.bodies.resize(bodiesMax(l))
-	s.front.grace.Store(int64(l.StopGrace))
+	s.reads.Resize(l.ListsMax)
+	s.front.setLimits(l)
 	s.boundActors()
 	return nil
 }

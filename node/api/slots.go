@@ -72,7 +72,7 @@ func (s *slots) add(who access.Caller, n int64) (p *wire.Problem, freed <-chan s
 	defer s.mu.Unlock()
 	held := s.held[who.Tenant]
 	switch {
-	case s.used+n > s.max:
+	case n > s.max-s.used:
 		p = overloaded(s.limit, int(s.max))
 	case held+n > mostOf(who, s.max, s.used-held):
 		p = overloaded(s.limit, int(s.max))
@@ -111,7 +111,7 @@ func mostOf(who access.Caller, max, others int64) int64 {
 	case who.Tenant == tenant.Default:
 		return max - max/16
 	case who.Tenant == "":
-		return (max + 7) / 8
+		return (max-1)/8 + 1
 	}
-	return (max - others + 1) / 2
+	return (max - others) - (max-others)/2
 }

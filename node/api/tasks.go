@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -268,6 +269,7 @@ func (s *Server) search(ctx context.Context, q Query) (page Page, err error) {
 	if q.Cursor, err = s.openCursor(q.Cursor); err != nil {
 		return page, err
 	}
+	q.Brief = true
 	err = s.inTurn(ctx, &q, func() (err error) {
 		page, err = s.svc.Search(ctx, q)
 		return err
@@ -280,15 +282,17 @@ func (s *Server) search(ctx context.Context, q Query) (page Page, err error) {
 
 // inTurn calls read for a query. One with a filter may read thousands of tasks to find few, and one of all tenants reads many indexes: of those a tenant's wait for each other.
 func (s *Server) inTurn(ctx context.Context, q *Query, read func() error) error {
-	if !q.Filtered() {
-		return read()
-	}
 	begun := time.Now()
-	leave, err := s.filter(ctx, q.Within)
-	if err != nil {
+	if q.Filtered() {
+		leave, err := s.filter(ctx, q.Within)
+		if err != nil {
+			return err
+		}
+		defer leave()
+	}
+	if err := reserveRead(ctx, cmp.Or(q.Within, listsWait)); err != nil {
 		return err
 	}
-	defer leave()
 	if q.Within > 0 {
 		q.Within = max(withinMin, q.Within-time.Since(begun))
 	}

@@ -11,6 +11,7 @@ import (
 
 // Limits bounds what clients can make the server hold. Each is named in the refusal that
 // it causes. Default has the values used when nothing is configured.
+// A ListsMax of 0 means the default.
 type Limits struct {
 	RequestsMax    int           `koanf:"requests_max" doc:"Maximum number of parallel requests, including streams. Further ones are refused with status 429." dynamic:"true"`
 	StreamsMax     int           `koanf:"streams_max" doc:"Maximum number of parallel long requests (streams, results, events, waits). Further ones are refused with status 429." dynamic:"true"`
@@ -30,13 +31,15 @@ type Limits struct {
 	StopGrace      time.Duration `koanf:"stop_grace" doc:"How long a stopping node continues to answer after it reports that it is not ready, so that clients can switch to another node. It is shorter if no client is connected." dynamic:"true"`
 	Heartbeat      time.Duration `koanf:"heartbeat" doc:"Interval at which an idle stream of results or events sends a sign of life." dynamic:"true"`
 	ResultsPoll    time.Duration `koanf:"results_poll" doc:"Interval at which followed results check for new ones." dynamic:"true"`
+
+	ListsMax int64 `koanf:"lists_max" doc:"Memory in bytes for lists, results and downloads. Further requests wait." dynamic:"true"`
 }
 
 // Default fits a node with a few GB of memory.
 func Default() Limits {
 	return Limits{
 		RequestsMax: 4096, StreamsMax: 1024,
-		BodyMax: 32 << 20, BodiesMax: 128 << 20, ArrayMax: 10_000,
+		BodyMax: 32 << 20, BodiesMax: 128 << 20, ListsMax: listsDefault, ArrayMax: 10_000,
 		LineMax: 8 << 20, ChunkLines: 512, ChunkBytes: 4 << 20, ChunkAge: 20 * time.Millisecond, ChunksInFlight: 4,
 		StreamRetry: 30 * time.Second,
 		ReadTimeout: time.Minute, WriteTimeout: time.Minute, StreamIdle: 10 * time.Minute,
@@ -58,7 +61,7 @@ func (l Limits) Validate() error {
 		{"stream_retry", int64(l.StreamRetry), 0}, {"read_timeout", int64(l.ReadTimeout), int64(time.Second)},
 		{"write_timeout", int64(l.WriteTimeout), int64(time.Second)}, {"stream_idle", int64(l.StreamIdle), int64(time.Second)},
 		{"wait_max", int64(l.WaitMax), 0}, {"stop_grace", int64(l.StopGrace), 0}, {"heartbeat", int64(l.Heartbeat), int64(10 * time.Millisecond)},
-		{"results_poll", int64(l.ResultsPoll), int64(time.Millisecond)},
+		{"results_poll", int64(l.ResultsPoll), int64(time.Millisecond)}, {"lists_max", l.ListsMax, 0},
 	} {
 		if v.val < v.min {
 			errs = append(errs, fault.New(fault.Invalid, "config", "http."+v.name, "is %d", v.val).WithRemedy("use %d or more", v.min))
