@@ -125,6 +125,9 @@ func newSinkList(app *cli.App) *cobra.Command {
 }
 
 func lag(s *wire.Sink) string {
+	if s.LagUnknown {
+		return "unknown"
+	}
 	if s.Waiting == nil {
 		return "0s"
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -123,11 +124,19 @@ func (r *resourceRoutes[D, S, V]) list(ctx context.Context, tenantName string) (
 	if err == nil {
 		all, err = r.store.List(ctx, tenantName)
 	}
-	views := make([]V, len(all))
-	for i := 0; i < len(all) && err == nil; i++ {
-		views[i], err = r.view(tenant.With(ctx, all[i].Tenant), &all[i].State)
-	}
 	if err != nil {
+		return nil, r.server.problem(ctx, err)
+	}
+	views := make([]V, len(all))
+	group, viewing := errgroup.WithContext(ctx)
+	group.SetLimit(resourceactor.ListReaders)
+	for i := range all {
+		group.Go(func() (err error) {
+			views[i], err = r.view(tenant.With(viewing, all[i].Tenant), &all[i].State)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
 		return nil, r.server.problem(ctx, err)
 	}
 	return views, nil

@@ -63,7 +63,17 @@ type listSinksInput struct {
 	Tenant string `query:"tenant" doc:"Only sinks of this tenant."`
 }
 
+// lagWithin limits the search for the lag of one sink. The search reads an index of every shard and
+// many tasks, which takes long on a busy node.
+const lagWithin = 3 * time.Second
+
 func (s *Server) sinkOf(ctx context.Context, st *sink.State) (wire.Sink, error) {
-	waiting, err := s.sinks.Waiting(ctx, st)
-	return wire.SinkOf(tenant.From(ctx), st, waiting, time.Now()), err
+	search, cancel := context.WithTimeout(ctx, lagWithin)
+	defer cancel()
+	waiting, err := s.sinks.Waiting(search, st)
+	v := wire.SinkOf(tenant.From(ctx), st, waiting, time.Now())
+	if err != nil && search.Err() != nil && ctx.Err() == nil {
+		v.LagUnknown, err = true, nil
+	}
+	return v, err
 }

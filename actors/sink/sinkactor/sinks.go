@@ -141,15 +141,20 @@ func (s *Sinks) Cursors(ctx context.Context) (map[string]string, error) {
 const lookMax = 2000
 
 // Waiting returns when the oldest result ended that a sink wants and does not have; zero: it has all.
+// If ctx ends during the search, the result is the time up to which the search came.
 func (s *Sinks) Waiting(ctx context.Context, st *sink.State) (oldest time.Time, err error) {
 	looked := 0
+	var reached time.Time
 	_, err = s.o.Results(ctx, tenant.Own(ctx, st.Def.Name), st.Cursor, "", func(_ string, r *task.Record) bool {
-		looked++
+		looked, reached = looked+1, r.EndedAt
 		if st.Def.Wants(r) || looked >= lookMax { // there is so much to look at that it lags in any case
 			oldest = r.EndedAt
 			return false
 		}
 		return true
 	})
+	if err != nil && ctx.Err() != nil && looked > 0 {
+		return reached, nil
+	}
 	return oldest, err
 }

@@ -25,6 +25,8 @@ type Sink struct {
 	FailingAt   *time.Time    `json:"failing_since,omitempty"`
 	Tries       int           `json:"tries,omitempty" doc:"Number of failed attempts since the last success."`
 	Object      string        `json:"object,omitempty" doc:"Name of the latest file, without its extension."`
+
+	LagUnknown bool `json:"lag_unknown,omitempty" doc:"The node was too busy to find the lag in time; lag_seconds is then 0."`
 }
 
 // Sinks is all sinks, by name.

@@ -5,6 +5,9 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
@@ -14,6 +17,10 @@ import (
 	"github.com/open-autoglm/autoglm/persistence"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
+
+// ListReaders is the number of resources that a list reads in parallel. Each read waits for a
+// quorum and for a processor, and on a busy cluster these waits must not add up.
+const ListReaders = 16
 
 // Manager gives access to all resources of one kind in the cluster, and runs the drivers of those
 // whose shards this node owns. Methods that take a name use the tenant of their context. A Manager
@@ -94,18 +101,29 @@ func (m *Manager[S, E]) List(ctx context.Context, tenantName string) (all []Entr
 	if err != nil {
 		return nil, err
 	}
+	var mu sync.Mutex
+	group, reading := errgroup.WithContext(ctx)
+	group.SetLimit(ListReaders)
 	for _, row := range rows {
 		owner, name := tenant.Split(string(row.Key))
 		if tenantName != "" && owner != tenantName {
 			continue
 		}
-		switch s, err := m.GetByID(ctx, string(row.Key)); {
-		case fault.KindOf(err) == fault.NotFound: // The resource was deleted after the index was read.
-		case err != nil:
-			return nil, err
-		default:
-			all = append(all, Entry[S]{owner, name, s})
-		}
+		group.Go(func() error {
+			switch s, err := m.GetByID(reading, string(row.Key)); {
+			case fault.KindOf(err) == fault.NotFound: // The resource was deleted after the index was read.
+			case err != nil:
+				return err
+			default:
+				mu.Lock()
+				defer mu.Unlock()
+				all = append(all, Entry[S]{owner, name, s})
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
 	}
 	slices.SortFunc(all, func(a, b Entry[S]) int {
 		return cmp.Or(strings.Compare(a.Tenant, b.Tenant), strings.Compare(a.Name, b.Name))

@@ -14,6 +14,24 @@ import { command, empty, loading } from '../parts/notice.js';
 /** @typedef {import('../parts/dialog.js').Field} Field */
 /** @typedef {{ name: string, url: string, format?: string, table?: string, state?: string, model?: string, metadata?: Record<string, string>, tenant: string, status: string, delivered: number, batches: number, delivered_at?: string, waiting?: string, lag_seconds: number, error?: { kind: string, message: string }, failing_since?: string, tries?: number }} Sink */
 
+/**
+ * Returns the state of a sink in words.
+ * @param {Sink & { lag_unknown?: boolean }} s
+ */
+function progress(s) {
+  if (s.status !== 'running' || s.lag_unknown) return s.status;
+  return s.waiting ? 'writing' : 'up to date';
+}
+
+/**
+ * Returns the time of the oldest result that a sink has not written.
+ * @param {Sink & { lag_unknown?: boolean }} s
+ */
+function unwritten(s) {
+  if (s.lag_unknown) return h('span', { class: 'faint', title: 'The node is too busy to find it.' }, 'unknown');
+  return s.waiting ? when(s.waiting) : h('span', { class: 'faint', title: 'All results are written.' }, '–');
+}
+
 /** @type {Field[]} */
 const secret = [
   { name: 'password_env', label: 'Environment variable with the password', placeholder: 'SINK_PASSWORD', hint: 'A variable of the nodes. Its name must start with SINK_.' },
@@ -44,10 +62,10 @@ class Sinks extends AdminPage {
     label: 'Sinks', key: (/** @type {Sink} */ s) => `${s.tenant}/${s.name}`, columns: [
       { title: 'Sink', cell: (s) => s.name },
       { title: 'Tenant', cell: (s) => s.tenant, class: 'wide-only' },
-      { title: 'State', cell: (s) => state({ running: 'completed', failing: 'failed' }[s.status] ?? 'cancelled', s.status === 'running' && s.waiting ? 'writing' : s.status === 'running' ? 'up to date' : s.status) },
+      { title: 'State', cell: (s) => state({ running: 'completed', failing: 'failed' }[s.status] ?? 'cancelled', progress(s)) },
       { title: 'Written', cell: (s) => count(s.delivered), class: 'number wide-only' },
       { title: 'Last write', cell: (s) => when(s.delivered_at), class: 'wide-only' },
-      { title: 'Not written since', cell: (s) => (s.waiting ? when(s.waiting) : h('span', { class: 'faint', title: 'All results are written.' }, '–')) },
+      { title: 'Not written since', cell: unwritten },
       { title: 'Destination', cell: (s) => [s.url, h('span', { class: 'faint' }, ` ${about(s)}`), s.error && h('div', { class: 'state failed' }, `${s.error.message} (${plural(s.tries ?? 1, 'attempt')}, since `, when(s.failing_since), ')')], class: 'wraps' },
       ...(may('admin', true) ? [{ title: 'Actions', cell: (/** @type {Sink} */ s) => this.#offer(s) }] : []),
     ],
