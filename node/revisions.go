@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/admin/session"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cluster/coordinator"
@@ -22,7 +23,7 @@ const (
 
 // essentialKinds are the journals that a node may have to create before it can take back a change
 // of disk_reserve.
-var essentialKinds = []string{settings.KindName, audit.KindName, coordinator.Key.Kind, cluster.EncryptionKind}
+var essentialKinds = []string{settings.KindName, audit.KindName, session.KindName, coordinator.Key.Kind, cluster.EncryptionKind}
 
 // WithSettingsSource has a configuration centre decide the settings that change while the cluster runs. All nodes need the same one.
 func WithSettingsSource(s settings.Source) Option { return func(n *Node) { n.settingsSource = s } }

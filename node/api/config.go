@@ -13,7 +13,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -32,8 +31,7 @@ const (
 func managesConfig(r *http.Request) bool {
 	switch r.URL.Path {
 	case "/v1/config", "/v1/config/history", "/v1/config/revert":
-		who := access.From(r.Context())
-		return who.Operator() && who.Role == apikey.Admin
+		return access.From(r.Context()).Operator()
 	}
 	return false
 }
