@@ -5,22 +5,17 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"syscall"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// A backup is a folder with one stream per shard, all of the same transaction, and
-// backup.json, written last: without it the folder is no backup.
+// A backup has one stream for each shard, and a manifest that is written last.
 const (
-	backupName   = "backup.json"
 	backupFormat = 1
 
 	// epochLeap is what a restore adds to the epochs: owners of the cluster that the backup
@@ -28,12 +23,23 @@ const (
 	epochLeap = 1 << 20
 
 	backupLook = 4 << 20 // bytes written between two looks at the disk
+
+	manifestBytesMax = 1 << 20 // shardsMax streams need a quarter of it
 )
 
+// BackupInfo describes a complete backup. Backups of older versions have only Created and Bytes.
+type BackupInfo struct {
+	Created    time.Time `json:"created"`
+	Consistent bool      `json:"consistent,omitempty"` // all shards are of one moment
+	Cluster    string    `json:"cluster,omitempty"`    // the id; empty for a single node
+	Access     Access    `json:"access,omitempty"`
+	Bytes      int64     `json:"-"` // of all streams
+}
+
 type backupManifest struct {
-	Format  int            `json:"format"`
-	Created time.Time      `json:"created"`
-	Shards  []backupStream `json:"shards"`
+	Format int `json:"format"`
+	BackupInfo
+	Shards []backupStream `json:"shards"`
 }
 
 type backupStream struct {
@@ -42,54 +48,89 @@ type backupStream struct {
 	streamInfo
 }
 
-// Backup writes all shards as of one transaction to dir while the node goes on.
+// Backup is part of Store.
 func (s *store) Backup(ctx context.Context, dir string) error {
-	const op = "store.backup"
-	if err := emptyDir(op, dir); err != nil {
+	folder := BackupFolder{Dir: dir, KeepFree: s.opts.DiskReserve / 2}
+	if err := folder.Make(); err != nil {
 		return err
 	}
-	for shard := range s.dir.Shards {
+	_, err := s.backupReplicas(ctx, folder)
+	return err
+}
+
+// backupReplicas copies the replicas of this node without the help of other nodes.
+func (s *store) backupReplicas(ctx context.Context, to BackupFiles) (BackupInfo, error) {
+	const op = "store.backup"
+	shards := make([]int, s.dir.Shards)
+	for shard := range shards {
+		shards[shard] = shard
 		if s.hosted(shard) == 0 {
-			return fault.New(fault.Unavailable, op, dir, "this node has no replica of shard %d", shard).
-				WithRemedy("back up a node that has a replica of every shard")
+			return BackupInfo{}, fault.New(fault.Unavailable, op, to.String(), "this node has no replica of shard %d", shard).
+				WithRemedy("use a node that has a replica of every shard, or wait until all nodes run and have the same version")
 		}
 	}
 	if err := verifyLive(s.badger, ctx.Done()); err != nil {
-		return err
+		return BackupInfo{}, err
 	}
-	if err := s.settle(); err != nil {
-		return backupFault(op, dir, err)
+	pins, err := s.pinReplicas(shards)
+	defer unpin(pins)
+	if err != nil {
+		return BackupInfo{}, backupFault(op, to.String(), err)
 	}
-	return writeBackup(ctx, dir, s.db, s.dir.Shards, s.opts)
+	return s.writeBackup(ctx, to, s.opts.Network == nil, func(shard int, w io.Writer) (streamInfo, error) {
+		return writeStream(w, shard, pins[shard].view, pins[shard].meta, ctx.Done())
+	})
 }
 
-// writeBackup writes all shards of a database as of now.
-func writeBackup(ctx context.Context, dir string, db *committer, shards int, o Options) error {
+// pinReplicas pins the replicas of this node. A single node has applied every write that it has
+// acknowledged, so a pause of new writes makes the result consistent. That pause needs no limit:
+// it waits only for one commit of the local store. In a cluster, a local pause would not help.
+func (s *store) pinReplicas(shards []int) (map[int]*pinned, error) {
+	if s.opts.Network == nil {
+		s.pinning.Lock()
+		defer s.pinning.Unlock()
+		defer s.gate.pause(0).end() // not nil: without a Network, only this function pauses
+	}
+	return s.pinShards(shards, func(int) error { return nil })
+}
+
+// writeBackup stores the stream of each shard, then the manifest.
+func (s *store) writeBackup(ctx context.Context, to BackupFiles, consistent bool, stream streamWriter) (BackupInfo, error) {
 	const op = "store.backup"
-	v := db.view()
-	defer v.close()
-	m := backupManifest{Format: backupFormat, Created: o.Now().UTC()}
-	for shard := range shards {
-		x := backupStream{File: fmt.Sprintf("shard-%04d.stream", shard)}
-		meta, err := readMeta(v, shard)
-		if err == nil {
-			err = create(filepath.Join(dir, x.File), func(f io.Writer) (err error) {
-				out := &careful{w: f, dir: dir, keep: o.DiskReserve / 2}
-				x.streamInfo, err = writeStream(out, shard, v, meta, ctx.Done())
-				x.Bytes = out.n
-				return err
-			})
-		}
+	access, err := ReadAccess(s.dir.path)
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	m := backupManifest{Format: backupFormat}
+	m.BackupInfo = BackupInfo{Created: s.opts.Now().UTC(), Consistent: consistent, Cluster: s.dir.Cluster, Access: access}
+	for shard := range s.dir.Shards {
+		x := backupStream{File: streamName(shard)}
+		err := to.Create(ctx, x.File, func(w io.Writer) (err error) {
+			out := &countingWriter{w: w}
+			x.streamInfo, err = stream(shard, out)
+			x.Bytes = out.n
+			return err
+		})
 		if ctx.Err() != nil {
-			err = &fault.Error{Op: op, Key: dir, Kind: fault.Timeout, Err: ctx.Err()}
+			err = &fault.Error{Op: op, Key: to.String(), Kind: fault.Timeout, Err: ctx.Err()}
 		}
 		if err != nil {
-			return backupFault(op, dir, err)
+			return BackupInfo{}, backupFault(op, to.String(), err)
 		}
-		m.Shards = append(m.Shards, x)
+		m.Shards, m.Bytes = append(m.Shards, x), m.Bytes+x.Bytes
 	}
-	return backupFault(op, dir, writeJSON(filepath.Join(dir, backupName), m))
+	text, err := encodeJSON(m)
+	if err == nil {
+		err = to.Create(ctx, BackupManifest, func(w io.Writer) error {
+			_, err := w.Write(text)
+			return err
+		})
+	}
+	return m.BackupInfo, backupFault(op, to.String(), err)
 }
+
+// streamWriter writes the stream of a shard.
+type streamWriter func(shard int, w io.Writer) (streamInfo, error)
 
 func backupFault(op, dir string, err error) error {
 	if err == nil || fault.KindOf(err) != fault.Unknown {
@@ -163,115 +204,6 @@ func (c *careful) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Restore makes a data directory of a backup. All checksums are verified before anything is
-// written. The new directory is a node alone, of a new identity, whose epochs are
-// beyond all that the old cluster may have reached. key is Options.EncryptionKey of the new directory, whatever the old one had.
-func Restore(ctx context.Context, dataDirectory, backupDir string, key []byte) error {
-	const op = "store.restore"
-	m, err := readBackup(ctx, backupDir)
-	if err != nil {
-		return err
-	}
-	if err := emptyDir(op, dataDirectory); err != nil {
-		return err
-	}
-	o, err := Options{Dir: dataDirectory, Shards: len(m.Shards), EncryptionKey: key}.withDefaults()
-	if err != nil {
-		return err
-	}
-	size := int64(0)
-	for _, x := range m.Shards {
-		size += x.Bytes
-	}
-	free, err := diskFree(dataDirectory)
-	if err != nil {
-		return backupFault(op, dataDirectory, err)
-	}
-	if need := uint64(size)*writeTimes + 4*uint64(o.MemTableBytes); free < need {
-		return fault.New(fault.NoSpace, op, dataDirectory, "%s free, but %s needed", mib(free), mib(need)).WithRemedy("restore to a larger disk")
-	}
-	d := &dataDir{path: dataDirectory}
-	if err := d.takeLock(); err != nil {
-		return err
-	}
-	defer d.close()
-	if err := restoreRows(ctx, d.store(), o, m, backupDir); err != nil {
-		return backupFault(op, dataDirectory, err)
-	}
-	return d.create(o, false) // last: without it the directory is refused
-}
-
-// readBackup reads backup.json and verifies every stream.
-func readBackup(ctx context.Context, dir string) (backupManifest, error) {
-	const op = "store.restore"
-	var m backupManifest
-	path := filepath.Join(dir, backupName)
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return m, fault.New(fault.NotFound, op, path, "%w", err).WithRemedy("the folder is not a backup, or the backup was not completed")
-	}
-	if err := readJSON(b, &m); err != nil {
-		return m, fault.New(fault.Corrupt, op, path, "%w", err).WithRemedy("use another backup")
-	}
-	if m.Format != backupFormat || len(m.Shards) == 0 || len(m.Shards) > shardsMax {
-		return m, fault.New(fault.Invalid, op, path, "the backup has format %d with %d shards; this program reads format %d", m.Format, len(m.Shards), backupFormat)
-	}
-	for shard, want := range m.Shards {
-		got, err := scanStream(ctx, filepath.Join(dir, want.File), func(_, _ []byte) error { return nil })
-		if err == nil && (got != want.streamInfo || got.Shard != shard) {
-			err = fmt.Errorf("the stream is different from the one in %s", backupName)
-		}
-		if err != nil {
-			kind := fault.Corrupt
-			if ctx.Err() != nil {
-				kind = fault.Timeout
-			}
-			return m, fault.New(kind, op, filepath.Join(dir, want.File), "%w", err).WithRemedy("use another backup")
-		}
-	}
-	return m, nil
-}
-
-func scanStream(ctx context.Context, path string, row func(key, value []byte) error) (streamInfo, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return streamInfo{}, err
-	}
-	defer f.Close()
-	return readStream(f, ctx.Done(), row)
-}
-
-// restoreRows loads the streams into a new database.
-func restoreRows(ctx context.Context, dir string, o Options, m backupManifest, from string) (err error) {
-	db, err := badger.OpenManaged(badgerOptions(dir, o))
-	if err != nil {
-		return err
-	}
-	c, b := newCommitter(db, 1), trimBuilders(db)
-	defer func() {
-		c.close()
-		b.close()
-		err = errors.Join(err, db.Close())
-	}()
-	for shard, x := range m.Shards {
-		f, err := os.Open(filepath.Join(from, x.File))
-		if err != nil {
-			return err
-		}
-		info, err := load(c, f, dataPrefix(nil, shard, 1), ctx.Done())
-		f.Close()
-		if err != nil {
-			return err
-		}
-		var b batch
-		b.set(metaKey(shard), meta{generation: 1, epoch: info.Epoch + epochLeap}.encode()) // applied 0: a new log
-		if err := c.commit(&b); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // summedJSON is a JSON value with a checksum of its compact form.
 type summedJSON struct {
 	Value json.RawMessage `json:"value"`
@@ -279,14 +211,19 @@ type summedJSON struct {
 }
 
 func writeJSON(path string, v any) error {
+	b, err := encodeJSON(v)
+	if err != nil {
+		return err
+	}
+	return ReplaceSecretFile(path, b)
+}
+
+func encodeJSON(v any) ([]byte, error) {
 	b, err := json.Marshal(v)
 	if err == nil {
 		b, err = json.MarshalIndent(summedJSON{Value: b, Sum: jsonSum(b)}, "", "  ")
 	}
-	if err != nil {
-		return err
-	}
-	return ReplaceSecretFile(path, append(b, '\n'))
+	return append(b, '\n'), err
 }
 
 func readJSON(b []byte, v any) error {

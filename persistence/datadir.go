@@ -24,6 +24,7 @@ import (
 //	meta.json  what it is: identity
 //	applied    how far each shard was applied: marks
 //	verified   hashes of verified tables: tableSums
+//	access     whether clients needed API keys: Access
 //	raft/      dragonboat's log of all groups
 //	store/     Badger's files
 const (

@@ -45,6 +45,7 @@
 // settle (commits put off), overlay and rows (reading them), sync (what is on disk), pieces (large bodies), committer (one transaction for many shards; views), badger (keys and options), builders and mapped (what Badger keeps in memory), groups (dragonboat),
 // transport, link, gate, netframe and registry (its network), leads, members and membership (who belongs to
 // a group), change, placing and transfer (replicas and the lead come, move and go), shard and read (the Journal), keep (the log and the disk stay bounded),
+// pause, backupcluster and backupowner (a backup of one moment), backupfiles, restore, access,
 // reserve, stream and backup, verify, verifylog and marks, datadir and identity, open.
 //
 // It leaves to others what the bytes of a row mean, who becomes an owner (cluster), where

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/ristretto/v2/z"
@@ -36,6 +37,12 @@ type store struct {
 	placing  sync.Mutex      // held while replicas come and go; owns dir.identity after Open
 	changing []chan struct{} // by shard: one Change at a time
 
+	gate      writeGate
+	pauseMax  time.Duration // the constant, except in tests
+	pinning   sync.Mutex    // held while a backup that this node writes pins its shards
+	sessions  backupSessions
+	aroundPin func(shard int) (after func()) // tests: called before a backup pins a shard
+
 	once sync.Once
 	err  error // of Close
 }
@@ -53,7 +60,7 @@ func Open(o Options) (Store, error) {
 		}
 		return nil, err
 	}
-	s := &store{opts: o}
+	s := &store{opts: o, pauseMax: pauseMax, sessions: backupSessions{byID: map[string]*backupSession{}}}
 	if err := s.open(); err != nil {
 		s.Close()
 		return nil, err
@@ -65,6 +72,7 @@ func (s *store) open() (err error) {
 	if s.dir, err = openDataDir(s.opts); err != nil {
 		return err
 	}
+	s.gate.queueMax = s.opts.InFlightCount * s.dir.Shards
 	if s.reserve, err = newReserve(s.dir.path, &s.opts); err != nil {
 		return dirFault(s.dir.path, err)
 	}
@@ -207,6 +215,7 @@ func (s *store) SetDiskReserve(bytes uint64) { s.reserve.set(bytes) }
 // alive: groups, answers, committer, Badger, lock.
 func (s *store) Close() error {
 	s.once.Do(func() {
+		s.sessions.close()
 		if s.keeper != nil {
 			s.keeper.close()
 		}

@@ -24,6 +24,9 @@ type shard struct {
 	reserve *reserve
 	flight  *atomic.Int64 // bytes of Appends in flight, of all shards
 	limits  Options
+	gate    *writeGate // of all shards
+
+	acquired atomic.Uint64 // the newest epoch that Acquire returned; 0: none
 
 	waiting chan waiting // Appends in flight, in the order of their proposal
 	wg      sync.WaitGroup
@@ -44,7 +47,7 @@ type waiting struct {
 
 func newShard(n int, sm *stateMachine, s *store) *shard {
 	h := &shard{n: n, sm: sm, db: s.db, groups: s.groups, leads: s.leads, reserve: s.reserve, flight: &s.flight, limits: s.opts,
-		waiting: make(chan waiting, s.opts.InFlightCount)}
+		gate: &s.gate, waiting: make(chan waiting, s.opts.InFlightCount)}
 	h.wg.Go(h.answer)
 	return h
 }
@@ -76,6 +79,7 @@ func (h *shard) Acquire(ctx context.Context) (uint64, error) {
 		r, err := h.acquire(ctx, expect)
 		switch {
 		case err == nil && r&0xff == didAcquire:
+			h.acquired.Store(r >> 8)
 			return r >> 8, nil
 		case err == nil:
 			expect = r >> 8
@@ -186,8 +190,22 @@ func (h *shard) barrier(ctx context.Context) (again bool, err error) {
 }
 
 // Append checks, encodes and proposes on the caller's goroutine, which never waits; the
-// shard's own goroutine answers.
+// shard's own goroutine answers. While a backup pauses writes, the gate proposes later.
 func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done func([]Outcome, error)) {
+	if h.gate.closed.Load() {
+		queued, err := h.gate.delay(func() { h.propose(epoch, writes, timeout, done) })
+		if err != nil {
+			done(nil, err)
+		}
+		if queued || err != nil {
+			return
+		}
+	}
+	h.propose(epoch, writes, timeout, done)
+}
+
+// propose is Append behind the gate.
+func (h *shard) propose(epoch uint64, writes []Write, timeout time.Duration, done func([]Outcome, error)) {
 	if err := CheckAppend(writes); err != nil {
 		done(nil, err)
 		return

@@ -164,7 +164,17 @@ func (s *store) backupCopy(ctx context.Context, from, dir string, log map[int]lo
 	if err := replay(ctx, s.dir.logDir(s.dir.Host), s.dir.logged, machines); err != nil {
 		return err
 	}
-	return writeBackup(ctx, dir, c, s.dir.Shards, s.opts)
+	v := c.view()
+	defer v.close()
+	folder := BackupFolder{Dir: dir, KeepFree: s.opts.DiskReserve / 2}
+	_, err = s.writeBackup(ctx, folder, s.dir.Cluster == "", func(shard int, w io.Writer) (streamInfo, error) {
+		meta, err := readMeta(v, shard)
+		if err != nil {
+			return streamInfo{}, err
+		}
+		return writeStream(w, shard, v, meta, ctx.Done())
+	})
+	return err
 }
 
 // replay applies the entries of the log that the machines have not applied.

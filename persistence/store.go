@@ -36,8 +36,8 @@ type Store interface {
 	// Space reports the disk reserve.
 	Space() Space
 
-	// Backup writes a consistent copy of every shard, each at one applied index, to dir (a
-	// new folder) while the node goes on working.
+	// Backup copies this node's replicas of all shards to dir, a new folder, while the node works.
+	// The copy of a single node is of one moment. In a cluster that needs ClusterBackuper.
 	Backup(ctx context.Context, dir string) error
 
 	// Node returns the id of this node: a UUID, made with the data directory. A wiped node is a new one.

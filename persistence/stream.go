@@ -46,7 +46,10 @@ type pinned struct {
 }
 
 // PrepareSnapshot pins the state; Update may go on while SaveSnapshot streams it.
-func (s *stateMachine) PrepareSnapshot() (any, error) {
+func (s *stateMachine) PrepareSnapshot() (any, error) { return s.pinApplied() }
+
+// pinApplied commits and pins all that was applied. The caller closes the view.
+func (s *stateMachine) pinApplied() (*pinned, error) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	if err := s.settled(); err != nil {
