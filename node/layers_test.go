@@ -30,6 +30,7 @@ var layers = [][]string{
 	{"actors/batch", "actors/admin/settings"},
 	{"actors/sink/sinkactor", "actors/feed/feedactor", "actors/schedule/scheduleactor", "actors/quota/quotaactor"},
 	{"actors/sink/dest", "actors/admin/retention"},
+	{"actors/admin/backup"},
 	{"actors"},
 	{"actors/taskservice"},
 	{"node/api/wire", "node/api/limits", "node/registry", "node/hub"},

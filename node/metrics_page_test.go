@@ -41,6 +41,7 @@ var metricSections = []metricSection{
 	{"Engines", regexp.MustCompile(`^autoglm_(engine|inflight|attempts|batch|batches|hedges|late|retries|tokens|cost|prompts)_`)},
 	{"Tasks", regexp.MustCompile(`^autoglm_(tasks|queue|phase|deleted)`)},
 	{"Cluster", regexp.MustCompile(`^autoglm_(members|shards|replica|coordinator|newer|certificate|settings)`)},
+	{"Backups", regexp.MustCompile(`^autoglm_backup_`)},
 	{"Disk", regexp.MustCompile(`^autoglm_(disk|commit)_`)},
 	{"Actors", regexp.MustCompile(`^autoglm_(actor|actors|entity)(_|$)`)},
 	{"HTTP", regexp.MustCompile(`^(autoglm_http|promhttp)_`)},

@@ -24,6 +24,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors"
 	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/admin/backup"
 	"github.com/open-autoglm/autoglm/actors/admin/retention"
 	"github.com/open-autoglm/autoglm/actors/admin/session"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
@@ -93,6 +94,7 @@ type Node struct {
 	feeds     *feedactor.Feeds // sources
 	schedules *scheduleactor.Schedules
 	sweeper   *retention.Sweeper
+	backups   *backups
 	revisions *settings.Settings // of the settings that change at run time
 	sys       *actors.System
 	svc       *service
@@ -243,6 +245,10 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	accessUnknown, err := n.checkAccessRecord()
+	if err != nil {
+		return err
+	}
 	if n.keys.Seals() != "" {
 		n.log.Info("encryption at rest is enabled; back up the keyset: without it, the data is lost", "key", n.keys.Seals())
 	}
@@ -310,10 +316,14 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.openFeeds()
 	n.openSchedules()
 	n.openRetention()
+	if err := n.openBackups(); err != nil {
+		return err
+	}
 	n.openRevisions(saved)
 	n.toolHost.Provide(n.svc, n.files, n.batches, n.fetcher, n.sys)
-	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper}
-	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind()); err != nil {
+	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper, n.backups}
+	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind(),
+		backup.Kind()); err != nil {
 		return err
 	}
 	n.applying.Lock()
@@ -323,6 +333,9 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		err = n.member.Joined(n.sys)
 	} else {
 		err = n.shardsOpen(ctx)
+	}
+	if err == nil && accessUnknown {
+		err = n.inferAccess(ctx)
 	}
 	if err != nil {
 		return err
@@ -412,7 +425,7 @@ func (n *Node) open() error {
 	defer n.applying.Unlock()
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
 		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files}, Batches: tenantBatches{n.batches}}),
-		api.WithNodes(n.nodes),
+		api.WithNodes(n.nodes), api.WithBackups(n.backups),
 		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table), api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules), api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc.Tally, n.sys.Quota.Spent, n.sys.Quota}), api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
 	if err != nil {
 		return err

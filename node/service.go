@@ -154,7 +154,7 @@ func (s *service) tally() (t taskactor.Tally, owned int, err error) {
 	return t, owned, err
 }
 
-// Backup copies the store.
+// Backup copies this node's replicas; backups.Write copies the cluster.
 func (s *service) Backup(ctx context.Context, dir string) error { return s.store.Backup(ctx, dir) }
 
 // enginesOf asks other nodes what their engines serve.

@@ -24,6 +24,7 @@ type (
 	SinkConfig     = config.SinkConfig
 	BrokerConfig   = config.BrokerConfig
 	KeepConfig     = config.KeepConfig
+	BackupConfig   = config.BackupConfig
 	StoreConfig    = config.StoreConfig
 	EncryptConfig  = config.EncryptConfig
 	MetricsConfig  = config.MetricsConfig

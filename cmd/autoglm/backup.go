@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,11 +15,15 @@ import (
 func newBackup(app *cli.App) *cobra.Command {
 	var dataDir, keyFile string
 	cmd := &cobra.Command{
-		Use: "backup DIR", Short: "Back up the data of a running node", Args: cobra.ExactArgs(1),
-		Long: "The node writes the backup to DIR, a new folder on its own machine. Run the command on that machine.\n\n" +
+		Use: "backup DIR", Short: "Back up the data of a running node or cluster", Args: cobra.ExactArgs(1),
+		Long: "The node writes a backup of all shards to DIR, a new folder on its own machine. Run the command on that machine.\n" +
+			"For backups on a schedule, also to S3, set backup.url and see autoglm backups.\n\n" +
 			"With --data-dir, the command itself copies the data of a stopped node. This works without the other nodes, so use it\n" +
 			"when most nodes are lost permanently.",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if strings.Contains(args[0], "://") {
+				return cli.Usage("DIR must be a folder: for backups to S3, set backup.url on all nodes")
+			}
 			dir, err := filepath.Abs(args[0])
 			if err != nil {
 				return cli.Usage("%q is not a valid folder: %w", args[0], err)
@@ -56,36 +61,5 @@ func newBackup(app *cli.App) *cobra.Command {
 	app.ClientFlags(cmd)
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "back up this data `folder` of a stopped node, without contacting a node")
 	cmd.Flags().StringVar(&keyFile, "store-key-file", "", "with --data-dir: `file` with the encryption key of the node's store (its setting store.encryption_key_file)")
-	return cmd
-}
-
-func newRestore(app *cli.App) *cobra.Command {
-	var dataDir, keyFile string
-	cmd := &cobra.Command{
-		Use: "restore DIR", Short: "Create a data directory from a backup", Args: cobra.ExactArgs(1),
-		Long: "Creates a new data directory from the backup in DIR. Start a node with that directory afterwards. All checksums are\n" +
-			"verified before anything is written.",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := node.StoreConfig{KeyFile: keyFile}.BadgerKey()
-			if err != nil {
-				return err
-			}
-			if err := persistence.Restore(cmd.Context(), dataDir, args[0], key); err != nil {
-				return err
-			}
-			if app.JSON() {
-				return app.PrintJSON(map[string]string{"data_dir": dataDir})
-			}
-			with := ""
-			if keyFile != "" {
-				with = " --set store.encryption_key_file=" + keyFile
-			}
-			_, err = fmt.Fprintf(app.Out, "backup restored; start the node with: autoglm serve --data-dir %s%s\n", dataDir, with)
-			return err
-		},
-	}
-	app.OutputFlag(cmd)
-	cmd.Flags().StringVar(&dataDir, "data-dir", node.Default().DataDir, "data `folder` to create: it must be empty or not exist")
-	cmd.Flags().StringVar(&keyFile, "store-key-file", "", "`file` with the encryption key for the new directory's store (default: the store is not encrypted)")
 	return cmd
 }

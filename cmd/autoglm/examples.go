@@ -28,6 +28,9 @@ autoglm audit --tenant acme -o json`,
 	"backup": `
 autoglm backup /backups/monday
 autoglm backup /backups/last --data-dir /var/lib/autoglm/data`,
+	"backups": `
+autoglm backups
+autoglm backups 's3://my-bucket/autoglm?region=eu-central-1'`,
 	"batch": `
 autoglm batch create requests.jsonl --wait
 autoglm batch results batch_1f0c --out answers.jsonl --errors failed.jsonl`,
@@ -225,7 +228,7 @@ autoglm quota delete acme`,
 autoglm quota list`,
 	"restore": `
 autoglm restore /backups/monday --data-dir restored
-autoglm serve --data-dir restored`,
+autoglm restore 's3://my-bucket/autoglm/20270104T000002Z-k3x7qa?region=eu-central-1' --data-dir restored`,
 	"results": `
 autoglm results --state completed > answers.jsonl
 autoglm results --follow --out results.jsonl --resume`,

@@ -2,12 +2,9 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"net/http"
-	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -80,50 +77,6 @@ func enginesOf(es []EngineStatus) []wire.Engine {
 	}
 	return all
 }
-
-type backupInput struct {
-	Body wire.Backup
-}
-
-type backupOutput struct {
-	Body wire.Backup
-}
-
-func (s *Server) backup(ctx context.Context, in *backupInput) (*backupOutput, error) {
-	if !filepath.IsAbs(in.Body.Dir) {
-		return nil, s.problem(ctx, invalid("dir", "is %q: use an absolute path on the node's machine", in.Body.Dir))
-	}
-	dir := filepath.Clean(in.Body.Dir)
-	begun := false
-	do := func() error { begun = true; return s.svc.Backup(ctx, dir) }
-	unowned := s.svc.Cluster(ctx).Redundancy.Unowned
-	brief, cancel := ctx, context.CancelFunc(func() {})
-	if unowned > 0 {
-		brief, cancel = context.WithTimeout(ctx, unownedAudit)
-	}
-	err := s.audited(brief, "backup", dir, tenant.Default, "", do)
-	cancel()
-	unwritten := err != nil && !begun && unowned > 0 && (fault.KindOf(err) == fault.Unavailable || fault.KindOf(err) == fault.Timeout)
-	if unwritten { // most nodes are away, maybe for good: this copy is what is left
-		s.log.Warn("backup without an audit log entry: most nodes are unreachable", "dir", dir, "by", access.From(ctx).Key, "remote", remote(ctx))
-		err = do()
-	}
-	if err != nil {
-		return nil, s.problem(ctx, err)
-	}
-	out := &backupOutput{Body: wire.Backup{Dir: in.Body.Dir}}
-	if unowned > 0 {
-		out.Body.Warning = fmt.Sprintf("%d shards have no owner: this backup may lack the latest data of other nodes. "+
-			"If those nodes are lost permanently, stop this node and run autoglm backup --data-dir: that backup has all data that this node received", unowned)
-	}
-	if unwritten {
-		out.Body.Warning += ". The audit log has no entry for this backup"
-	}
-	return out, nil
-}
-
-// unownedAudit is how long a backup waits for its entry in the audit log where shards have no owner.
-const unownedAudit = 5 * time.Second
 
 // localOnly lets a route be used from this machine alone by who shows no key.
 func (s *Server) localOnly(c huma.Context, next func(huma.Context)) {

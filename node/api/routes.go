@@ -61,10 +61,8 @@ func (s *Server) routes(mux *http.ServeMux) error {
 		Middlewares: huma.Middlewares{s.localOnly}, Errors: []int{403, 404, 422, 503}}, s.drain)
 	huma.Register(api, huma.Operation{OperationID: "status", Method: "GET", Path: "/v1/status", Tags: []string{"node"},
 		Summary: "Get the state of the node"}, s.status)
-	huma.Register(api, huma.Operation{OperationID: "backup", Method: "POST", Path: "/v1/admin/backup", Tags: []string{"node"},
-		Summary: "Create a backup", Description: "Writes a consistent copy of the data to a folder on the node's machine. The node continues to work.",
-		Middlewares: huma.Middlewares{s.localOnly}, Errors: []int{403, 409, 422, 507}}, s.backup)
 
+	s.backupRoutes(api)
 	s.bulkRoutes(api)
 	s.findRoutes(api)
 	s.statsRoutes(api)

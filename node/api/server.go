@@ -47,6 +47,7 @@ type Server struct {
 	quotas    Quotas    // may be nil
 	engines   Engines   // may be nil
 	config    Config    // may be nil
+	backups   Backups   // may be nil
 	nodes     func() []members.Member
 	refusal   *connect.ErrorWriter
 

@@ -89,7 +89,7 @@ type Service interface {
 	// node has the name; Refused: too few would stay for the copies of a shard, and force is not set.
 	Drain(ctx context.Context, node string, leave, force bool) error
 
-	// Backup writes a consistent copy of the node's data into dir, a new folder on the node's machine.
+	// Backup copies the node's own replicas into dir, a new folder on the node's machine.
 	Backup(ctx context.Context, dir string) error
 }
 

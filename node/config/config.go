@@ -50,6 +50,7 @@ type Config struct {
 	Sink        SinkConfig     `koanf:"sink"`
 	Broker      BrokerConfig   `koanf:"broker"`
 	Retention   KeepConfig     `koanf:"retention" dynamic:"true"`
+	Backup      BackupConfig   `koanf:"backup"`
 	Store       StoreConfig    `koanf:"store"`
 	Encryption  EncryptConfig  `koanf:"encryption"`
 	Metrics     MetricsConfig  `koanf:"metrics" dynamic:"true"`
@@ -356,6 +357,7 @@ func Default() Config {
 		},
 		Files:   FilesConfig{StaleAfter: file.DefaultStaleAfter},
 		Bulk:    BulkConfig{Window: 8192, DriversMax: 64},
+		Backup:  BackupConfig{Schedule: "@daily", Keep: 7},
 		Store:   StoreConfig{InFlightCount: 1024, InFlightBytes: 64 << 20, MemTable: 16 << 20, BlockCache: 16 << 20, OpenTimeout: 30 * time.Second},
 		Metrics: MetricsConfig{TenantsMax: metrics.TenantsMax},
 		Log:     LogConfig{Level: "info", Format: "text"},

@@ -11,6 +11,7 @@ import (
 var shared = []string{
 	"access.keys", "callback.attempts", "cluster.dead_after", "cluster.replicas", "model.name", "retention.", "scheduling.",
 	"sink.allow", "sink.allowed_dirs", "sink.secrets_dir", "task.", "tools.wasm_memory_max",
+	"backup.keep", "backup.schedule", "backup.url",
 }
 
 // Shared returns the settings that all nodes of a cluster need with the same value, as text.

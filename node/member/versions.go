@@ -22,7 +22,8 @@ const (
 	LevelParams       = 12 // reasoning_effort and params of tasks and steps
 	LevelHeaders      = 13 // header_row and no_header of a table
 	LevelSessions     = 14 // sessions of the dashboard
-	LevelCurrent      = LevelSessions
+	LevelBackups      = 15 // backups of all shards at one moment
+	LevelCurrent      = LevelBackups
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

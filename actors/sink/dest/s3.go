@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/md5"
-	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"net/http"
@@ -52,6 +51,15 @@ func (s anyStore) SignHTTP(ctx context.Context, c aws.Credentials, r *http.Reque
 }
 
 func openS3(ctx context.Context, t *sink.Target, d *sink.Definition, secret string) (sinkactor.Destination, error) {
+	b, err := openBucket(ctx, t, secret)
+	if err != nil {
+		return nil, err
+	}
+	b.format = d.Format
+	return b, nil
+}
+
+func openBucket(ctx context.Context, t *sink.Target, secret string) (*bucket, error) {
 	tr := &http.Transport{TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute, ForceAttemptHTTP2: true} // no proxy: the host is the one that was allowed
 	client := &http.Client{Transport: tr, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	o := s3.Options{
@@ -72,21 +80,18 @@ func openS3(ctx context.Context, t *sink.Target, d *sink.Definition, secret stri
 		o.Credentials = c.Credentials
 	}
 	o.HTTPSignerV4 = anyStore{v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })} // S3's paths are escaped once
-	return &bucket{client: s3.New(o), name: t.Bucket, prefix: t.Path, format: d.Format, http: tr, addressing: t.Addressing, virtual: t.Addressing == sink.AddressingVirtual}, nil
+	return &bucket{client: s3.New(o), name: t.Bucket, prefix: t.Path, http: tr, addressing: t.Addressing,
+		virtual: t.Addressing == sink.AddressingVirtual}, nil
 }
 
-// Write puts one object. A store that refuses the bucket in the path gets it in the host's name from then on.
+// Write puts one object.
 func (b *bucket) Write(ctx context.Context, object string, batch []sinkactor.Item) error {
 	body, err := encode(b.format, batch)
 	if err != nil {
 		return fault.New(fault.Unknown, "sink.write", object, "it cannot be encoded: %w", err)
 	}
 	key := path.Join(b.prefix, object+"."+b.format)
-	err = b.put(ctx, key, body)
-	if b.addressing == "" && !b.virtual && wantsVirtual(err) {
-		b.virtual = true
-		err = b.put(ctx, key, body)
-	}
+	err = b.addressed(func() error { return b.put(ctx, key, body) })
 	if codeS3(err) != "" && b.has(ctx, key, body) {
 		return nil
 	}
@@ -103,13 +108,23 @@ func (b *bucket) has(ctx context.Context, key string, body []byte) bool {
 	return err == nil && out.ETag != nil && strings.EqualFold(strings.Trim(*out.ETag, `"`), hex.EncodeToString(sum[:]))
 }
 
+// addressed sends a request. A store that refuses the bucket in the path gets it in the host's name
+// from then on.
+func (b *bucket) addressed(send func() error) error {
+	err := send()
+	if b.addressing == "" && !b.virtual && wantsVirtual(err) {
+		b.virtual = true
+		err = send()
+	}
+	return err
+}
+
 func (b *bucket) address(o *s3.Options) { o.UsePathStyle = !b.virtual }
 
 // put sends Content-MD5, without which a bucket with Object Lock refuses an object. All such stores know it.
 func (b *bucket) put(ctx context.Context, key string, body []byte) error {
-	sum := md5.Sum(body)
 	_, err := b.client.PutObject(ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: bytes.NewReader(body), ContentType: aws.String(mediaTypes[b.format]),
-		ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:]))}, b.address)
+		ContentMD5: contentMD5(body)}, b.address)
 	return err
 }
 

@@ -263,6 +263,22 @@ groups:
           summary: 'Source {{ $labels.source }} loses messages'
           description: 'Source {{ $labels.source }} of tenant {{ $labels.tenant }} found that its broker deleted unread messages (node {{ $labels.instance }}).'
           runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmsourcelosesmessages
+      - alert: AutoglmBackupMissed
+        expr: 'max by (job) (autoglm_backup_overdue_seconds) > 3600'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A backup of {{ $labels.job }} is missing'
+          description: 'A scheduled backup of {{ $labels.job }} was due {{ $value | humanizeDuration }} ago and is not complete.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmbackupmissed
+      - alert: AutoglmBackupsNotDeleted
+        expr: 'max by (job) (autoglm_backup_failed) == 1 and max by (job) (autoglm_backup_overdue_seconds) == 0'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Old backups of {{ $labels.job }} are not deleted'
+          description: 'The last scheduled backup of {{ $labels.job }} is complete, but an older one could not be deleted.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmbackupsnotdeleted
       - alert: AutoglmBatchesStuck
         expr: 'sum by (job, status) (autoglm_bulk_batches{status=~"validating|finalizing"}) > 0'
         for: 2h

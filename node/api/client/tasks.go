@@ -234,3 +234,9 @@ func (c *Client) Backup(ctx context.Context, dir string) (warning string, err er
 	}
 	return made.Warning, nil
 }
+
+// ScheduledBackups returns the backups that the cluster makes by itself, and their last error.
+func (c *Client) ScheduledBackups(ctx context.Context) (*wire.ScheduledBackups, error) {
+	out := &wire.ScheduledBackups{}
+	return out, c.call(ctx, "client.backups", http.MethodGet, "/v1/admin/backups", nil, out)
+}

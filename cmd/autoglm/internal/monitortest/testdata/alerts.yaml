@@ -246,6 +246,20 @@ AutoglmSourceLosesMessages:
     'autoglm_source_messages_total{outcome="lost",job="autoglm",instance="a",tenant="acme",source="s"}': 0x10 5x600
   quiet:
     'autoglm_source_messages_total{outcome="lost",job="autoglm",instance="a",tenant="acme",source="s"}': 5x600
+AutoglmBackupMissed:
+  at: 70m
+  fires:
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 0+60x600
+  quiet:
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 0+60x50 0x600
+AutoglmBackupsNotDeleted:
+  at: 40m
+  fires:
+    'autoglm_backup_failed{job="autoglm",instance="a"}': 1x600
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 0x600
+  quiet:
+    'autoglm_backup_failed{job="autoglm",instance="a"}': 1x600
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 60+60x600
 AutoglmBatchesStuck:
   at: 150m
   fires:
