@@ -14,6 +14,11 @@ func endedOf(id string, r *task.Record) *metrics.Ended {
 	tokens := r.Tokens()
 	e := &metrics.Ended{Tenant: tenant.Of(id), Outcome: r.State.String(), Input: tokens.Prompt, Output: tokens.Output, Cost: r.Cost(),
 		Queue: -1, Run: -1, Total: max(0, r.EndedAt.Sub(r.CreatedAt))}
+	if costs := r.Costs(); len(costs) > 1 {
+		e.Currency = metrics.SeveralCurrencies
+	} else {
+		e.Currency = costs.Single().Currency
+	}
 	if r.State == task.Failed && r.Error != nil {
 		e.Kind = fault.KindNamed(r.Error.Kind)
 	}

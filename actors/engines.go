@@ -28,6 +28,7 @@ func (s *System) AddEngine(e Engine) error {
 	w, err := engine.NewWorker(engine.WorkerOptions{
 		Engine: e.Engine, Concurrency: e.Concurrency, Prefetch: e.Prefetch, Spare: e.Spare, Price: e.Price, Knee: e.Knee, Idle: idle,
 		Dispatcher: s.dispatcher, Router: s.Router, Board: s.board, Elsewhere: s.elsewhere, Run: s.opt.Runner, Status: st, Meter: s.opt.Meter, Tracer: s.opt.Tracer, Log: s.opt.Log, Now: s.opt.Now,
+		Charge: s.Quota.Charge,
 	})
 	if err != nil {
 		return fault.New(fault.Invalid, "actors.engine", e.Name(), "%w", err)

@@ -24,6 +24,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/supervise"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/usage"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/cluster/seal"
 	"github.com/open-autoglm/autoglm/cluster/trace"
@@ -83,6 +84,7 @@ type System struct {
 	Router *cluster.Router
 	Shards *cluster.Shards
 	Quota  *quotaactor.Desk
+	Usage  *usage.Ledger // The caller starts and stops it.
 
 	opt        Options
 	sys        *actor.ActorSystem
@@ -148,7 +150,9 @@ func New(o Options) (*System, error) {
 		return nil, err
 	}
 	s.Router = s.Shards.Router()
-	s.Quota = quotaactor.NewDesk(quotaactor.Options{Router: s.Router, Alone: o.Mesh == nil, Boot: s.bootOr, Mono: o.Mono, Log: o.Log, Changed: func() { s.sys.Root.Send(s.dispatcher, dispatch.Again{}) }})
+	s.Usage = usage.New(s.Router, o.Log)
+	s.Quota = quotaactor.NewDesk(quotaactor.Options{Router: s.Router, Alone: o.Mesh == nil, Boot: s.bootOr, Mono: o.Mono, Log: o.Log,
+		Usage: s.Usage, Changed: func() { s.sys.Root.Send(s.dispatcher, dispatch.Again{}) }})
 	if s.board, err = hedge.NewBoard(o.Hedge, o.Now); err != nil {
 		return nil, err
 	}
@@ -173,6 +177,7 @@ func New(o Options) (*System, error) {
 // Call it once. Stop also ends what New made.
 func (s *System) Start(kinds ...cluster.Kind) error {
 	s.Shards.Start(s.measured(slices.Concat([]cluster.Kind{s.Tasks.Register(), quotaactor.Kind()}, s.opt.Kinds, kinds))...)
+	s.Usage.Serve()
 	s.Quota.Start()
 	for _, e := range s.opt.Engines {
 		if err := s.AddEngine(e); err != nil {
@@ -188,6 +193,7 @@ func (s *System) Start(kinds ...cluster.Kind) error {
 func (s *System) batching() dispatch.Options {
 	b := dispatch.Options{Quota: s.Quota, Tuned: s.tuning.Load, Claim: s.claim, Estimate: s.estimate, Resync: s.resync, Parts: s.partsNow, Late: s.board.Late, Now: s.opt.Now, Log: s.opt.Log,
 		Arrived: func(w *task.Work) { w.Arrive(taskactor.Teller(s.Router), s.held) }}
+	b.Affords = s.Quota.Affords
 	if s.opt.Mesh != nil {
 		b.AskRemote = func(models []string) { s.remote.Ask(models) }
 		b.LateRemote = func(w *task.Work) bool { return s.remote.Second(w) }

@@ -39,6 +39,8 @@ func (n *Node) openBulk() error {
 			}
 			return member.VersionGate(n.svc.members(), member.LevelTables, "a table in a batch")
 		},
+		Budgets: func() error { return member.VersionGate(n.svc.members(), member.LevelBudgets, "a budget of a batch") },
+
 		Now: n.now, Log: n.log,
 	})
 	n.files.Outputs(n.batches)

@@ -55,7 +55,7 @@ func (s *service) quotaOf(ctx context.Context, whose string, priority int) (q ex
 	if !ok {
 		return q
 	}
-	q.May = terms.Hard.Running
+	q.May, q.Hold = terms.Hard.Running, s.hold(ctx, whose)
 	rest := quota.Terms{Hard: quota.Limits{TokensPerMinute: terms.Hard.TokensPerMinute}}
 	for _, c := range terms.Classes {
 		if c.Has(priority) {

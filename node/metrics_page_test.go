@@ -19,6 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/feed"
+	"github.com/open-autoglm/autoglm/actors/quota"
+	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cluster/pki"
@@ -141,6 +143,9 @@ func TestMetricsPage(t *testing.T) {
 	_, err = n.feeds.Create(t.Context(), feed.SourceDefinition{Name: "s", URL: fmt.Sprintf("redis://127.0.0.1:%d/s", silent.Port())})
 	require.NoError(t, err)
 	mustEnd(t, n, t.Context(), &task.Spec{ID: "ended", Prompt: "p"})
+	capped := quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerDay: 1}}
+	require.NoError(t, quotaactor.New(n.sys.Router).Set(t.Context(), capped))
+	require.Eventually(t, func() bool { return len(n.sys.Quota.All()) > 0 }, time.Minute, 10*time.Millisecond)
 	later := time.Now().Add(time.Hour)
 	require.NoError(t, n.svc.Submit(t.Context(), []*task.Spec{{ID: "waits", Prompt: "p", NotBefore: &later}})[0].Err)
 	n.front.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://127.0.0.1/healthz", nil))

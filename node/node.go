@@ -321,7 +321,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	}
 	n.openRevisions(saved)
 	n.toolHost.Provide(n.svc, n.files, n.batches, n.fetcher, n.sys)
-	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper, n.backups}
+	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper, n.backups, n.sys.Usage}
 	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind(),
 		backup.Kind()); err != nil {
 		return err
@@ -347,6 +347,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		s.Start()
 	}
 	n.reg.MustRegister(newCollector(n.svc), NewWorkMetrics(n), newTenantCollector(n), newCertificateCollector(n), newSettingsCollector(n.revisions))
+	n.reg.MustRegister(newCapCollector(n.svc))
 	if err := n.Err(); err != nil {
 		return err
 	}
@@ -424,9 +425,14 @@ func (n *Node) open() error {
 	n.applying.Lock()
 	defer n.applying.Unlock()
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
-		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files}, Batches: tenantBatches{n.batches}}),
+		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files},
+			Batches: tenantBatches{n.batches}, Capped: n.svc.ownHold}),
 		api.WithNodes(n.nodes), api.WithBackups(n.backups),
-		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table), api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules), api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc.Tally, n.sys.Quota.Spent, n.sys.Quota}), api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
+		api.WithUsage(api.Usage{Report: n.sys.Usage.Report, Now: n.now}),
+		api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc}),
+		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table),
+		api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules),
+		api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
 	if err != nil {
 		return err
 	}

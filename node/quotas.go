@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
+	"github.com/open-autoglm/autoglm/actors/quota"
 	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -13,21 +13,29 @@ import (
 // tenantQuotas is the quotas for clients, with what is used.
 type tenantQuotas struct {
 	*quotaactor.Quotas
-	tally func(context.Context) (taskactor.Tally, error)
-	spent func(context.Context) (map[string]quotaactor.Spent, error)
-	here  *quotaactor.Desk
+	svc *service
+}
+
+// Set makes or replaces the quota of a tenant.
+func (q tenantQuotas) Set(ctx context.Context, terms quota.Terms) error {
+	return q.svc.changeCaps(ctx, []quota.Terms{terms}, func() error { return q.Quotas.Set(ctx, terms) })
+}
+
+// Apply makes or replaces the quotas of several tenants.
+func (q tenantQuotas) Apply(ctx context.Context, all []quota.Terms) error {
+	return q.svc.changeCaps(ctx, all, func() error { return q.Quotas.Apply(ctx, all) })
 }
 
 // Limited tells whether new tasks of a tenant may be refused for its quota.
-func (q tenantQuotas) Limited(tenant string) bool { return q.here.Limited(tenant) }
+func (q tenantQuotas) Limited(tenant string) bool { return q.svc.sys.Quota.Limited(tenant) }
 
 // Used returns what tenants have in the cluster now.
 func (q tenantQuotas) Used(ctx context.Context) (map[string]wire.QuotaUse, error) {
-	t, err := q.tally(ctx)
+	t, err := q.svc.Tally(ctx)
 	if err != nil {
 		return nil, err
 	}
-	spent, err := q.spent(ctx)
+	spent, err := q.svc.sys.Quota.Spent(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -45,5 +53,15 @@ func (q tenantQuotas) Used(ctx context.Context) (map[string]wire.QuotaUse, error
 	for name := range spent { // it may have ended and deleted all
 		all[name] = use(name)
 	}
-	return all, nil
+	book, err := q.Book(ctx)
+	if err != nil {
+		return nil, err
+	}
+	states, err := q.svc.capStates(ctx, book.Terms)
+	for name, state := range states {
+		own := all[name]
+		own.Caps, own.Capped = state.uses, state.hold.Text
+		all[name] = own
+	}
+	return all, err
 }

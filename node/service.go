@@ -87,6 +87,9 @@ func (s *service) Status(ctx context.Context) api.Status {
 		}
 		return a.Priority - b.Priority
 	})
+	for _, h := range s.holds(ctx, whose, forOperator(ctx) && whose == tenant.Default) {
+		st.Capped = append(st.Capped, h.Text)
+	}
 	st.Engines = s.engines()
 	return st
 }

@@ -79,6 +79,9 @@ func (h *Header) Validate() (err error) {
 			return err
 		}
 	}
+	if h.Budget, err = budgetText(h.Budget); err != nil {
+		return err
+	}
 	h.Within, err = ParseWindow(h.Window)
 	return err
 }
@@ -93,6 +96,11 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 	}
 	if h.Table != nil && b.o.Tables != nil {
 		if err := b.o.Tables(h.Table); err != nil {
+			return State{}, err
+		}
+	}
+	if h.Budget != "" && b.o.Budgets != nil {
+		if err := b.o.Budgets(); err != nil {
 			return State{}, err
 		}
 	}
@@ -179,10 +187,15 @@ func (b *Batches) List(ctx context.Context, after string, limit int) (page []Ite
 	return page, more, nil
 }
 
-// Say sends a batch Cancel, Pause or Prioritize.
+// Say sends a batch Cancel, Pause, Prioritize or SetBudget.
 func (b *Batches) Say(ctx context.Context, id string, msg any) (State, error) {
 	if id == "" || len(id) > persistence.KeyMax {
 		return State{}, noSuch(id)
+	}
+	if _, budget := msg.(SetBudget); budget && b.o.Budgets != nil {
+		if err := b.o.Budgets(); err != nil {
+			return State{}, err
+		}
 	}
 	return entity.Answer[State](b.o.Router.Ask(ctx, Key(id), msg))
 }
@@ -218,6 +231,7 @@ func (o *Options) reader(ctx context.Context, file, except string) (string, erro
 type Again struct {
 	Window   string
 	Priority *task.Priority
+	Budget   string
 }
 
 // Retry makes a batch of the lines of a final one that did not complete. Its input is a new file with those lines.
@@ -243,7 +257,7 @@ func (b *Batches) Retry(ctx context.Context, id, of string, again Again) (State,
 		return State{}, err
 	}
 	h := *old.Header
-	h.RetryOf = of
+	h.RetryOf, h.Budget = of, cmp.Or(again.Budget, old.Budget)
 	if again.Window != "" {
 		h.Window = again.Window
 	}

@@ -164,6 +164,7 @@ func (t *Tally) one(r taskactor.LineRow) {
 	t.PromptTokens += int64(r.PromptTokens)
 	t.OutputTokens += int64(r.OutputTokens)
 	t.Cost += int64(r.Cost)
+	t.Spending = t.plus(spendingOf(r))
 }
 
 func (t *Tally) add(o Tally) {
@@ -176,4 +177,5 @@ func (t *Tally) add(o Tally) {
 	t.PromptTokens += o.PromptTokens
 	t.OutputTokens += o.OutputTokens
 	t.Cost += o.Cost
+	t.Spending = t.plus(o.Spending)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
+	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cluster"
 )
 
@@ -70,7 +71,9 @@ func TestEndsAreCountedOnce(t *testing.T) {
 	e.settled = start.Add(time.Minute)
 	look(2)
 	look(2)
-	require.Equal(t, Tally{Completed: 1, Failed: 1, OutputBytes: 10, ErrorBytes: 10, PromptTokens: 4, OutputTokens: 2, Cost: 10}, p.Tally)
+	spending := Spending{Metered: 2, TokensMax: 3, Priced: []Priced{{Money: task.Money{Nanos: 10}, Max: 5, Lines: 2}}}
+	require.Equal(t, Tally{Completed: 1, Failed: 1, OutputBytes: 10, ErrorBytes: 10, PromptTokens: 4, OutputTokens: 2, Cost: 10,
+		Spending: spending}, p.Tally)
 
 	e.end(0, start.Add(time.Second/2), 3, false) // late
 	look(2)

@@ -70,6 +70,8 @@ type Options struct {
 
 	Tables func(*Table) error // refuses a table while not all nodes know its fields; nil: they do
 
+	Budgets func() error // refuses a budget while not all nodes know budgets; nil: they do
+
 	children *children     // processes that read tables
 	suspect  chan struct{} // full while a batch is expanded that has ended a process before
 	process  string        // identifies this process in State.Expanders

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
@@ -37,14 +38,21 @@ type Tally struct {
 	ErrorBytes   int64  `json:"error_bytes,omitempty"`
 	PromptTokens int64  `json:"prompt_tokens,omitempty"`
 	OutputTokens int64  `json:"output_tokens,omitempty"`
-	Cost         int64  `json:"cost,omitempty"` // in billionths, as taskactor.LineRow has it
+	Cost         int64  `json:"cost,omitempty"` // in billionths, as taskactor.LineRow has it; see Spent
+	Spending
 }
 
 // Ended is how many lines have ended.
 func (t *Tally) Ended() uint64 { return t.Completed + t.Failed }
 
-// Spent is what the lines cost, by the prices of their engines.
-func (t *Tally) Spent() float64 { return float64(t.Cost) / taskactor.CostUnit }
+// Spent is what the lines cost, by the prices of their engines. It is 0 if these prices are in
+// different currencies.
+func (t *Tally) Spent() float64 {
+	if len(t.Priced) > 1 {
+		return 0
+	}
+	return float64(t.Cost) / taskactor.CostUnit
+}
 
 // Exist is how many lines are tasks, or may become some.
 func (p *Progress) Exist() uint64 { return p.Reach - p.Missing }
@@ -58,7 +66,8 @@ func (p *Progress) follows(a Progress, total uint64) bool {
 
 // same tells whether nothing has happened between p and a.
 func (p *Progress) same(a *Progress) bool {
-	return p.Line == a.Line && p.Reach == a.Reach && p.Missing == a.Missing && p.Tally == a.Tally && slices.Equal(p.Ends, a.Ends)
+	return p.Line == a.Line && p.Reach == a.Reach && p.Missing == a.Missing && slices.Equal(p.Ends, a.Ends) &&
+		reflect.DeepEqual(p.Tally, a.Tally)
 }
 
 // ahead is how many lines beyond the last one created may be allowed at once: what a crash leaves in doubt.

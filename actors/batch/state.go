@@ -24,6 +24,9 @@ type Header struct {
 	RetryOf       string            `json:"retry_of,omitempty"`       // the batch whose failed lines these are
 	DeleteInput   bool              `json:"delete_input,omitempty"`   // The input file is deleted when all lines have completed.
 
+	// Budget is the first budget. It is not compared for a repeated request, because it can change.
+	Budget string `json:"budget,omitempty"`
+
 	Table     *Table `json:"table,omitempty"`      // what is asked about the rows of a table
 	TableFile string `json:"table_file,omitempty"` // the table, once InputFile has its lines
 	Cells     string `json:"cells,omitempty"`      // the file that says which line answers which cell
@@ -75,6 +78,9 @@ type State struct {
 	Model    string         `json:"model,omitempty"`    // of all lines; "" when they name several
 	Errors   []Problem      `json:"errors,omitempty"`   // the first problemsMax
 
+	Budget    string `json:"budget,omitempty"`    // the one of the header, or the newest; "": none
+	Uncounted uint64 `json:"uncounted,omitempty"` // lines without a price when Budget was set
+
 	// Expanders are the processes that began to expand the table and did not report an end. All but
 	// the one that is at work have crashed.
 	Expanders []string `json:"expanders,omitempty"`
@@ -112,6 +118,8 @@ type Fact struct {
 	// Expander comes with a Prioritized that changes no priority. Earlier versions would refuse a
 	// journal with a new event, but they ignore a new field.
 	Expander *Expander `json:"expander,omitempty"`
+	// Budget comes with a Prioritized in the same way.
+	Budget *string `json:"budget,omitempty"`
 }
 
 // Apply folds one fact into s. It is pure: recovery folds with the same Apply as the live actor. A fact that the lifecycle
@@ -128,6 +136,7 @@ func (s State) Apply(f Fact) (State, error) {
 			return was, fault.New(fault.Corrupt, "bulk.apply", "", "created without a header")
 		}
 		s.Header, s.Priority, s.CreatedAt, s.ExpiresAt, s.Dated = f.Header, f.Header.Priority, f.At, f.At.Add(f.Header.Within), f.Dated
+		s.Budget = f.Header.Budget
 	case Expanded:
 		if f.Header == nil {
 			return was, fault.New(fault.Corrupt, "bulk.apply", "", "expanded without a header")
@@ -146,6 +155,9 @@ func (s State) Apply(f Fact) (State, error) {
 		s.Paused = f.Event == Paused
 	case Prioritized:
 		s.Priority, s.Expanders = f.Priority, f.Expander.apply(s.Expanders)
+		if f.Budget != nil {
+			s.setBudget(*f.Budget)
+		}
 	case CancelAsked:
 		s.CancelledAt, s.Errors = f.At, append(slices.Clip(s.Errors), f.Errors...)
 	case Drained:
@@ -229,5 +241,6 @@ func (s State) wake() (at time.Time) {
 // not keep others from theirs.
 func (s *State) busy() bool {
 	idle := s.Phase == InProgress && s.Paused && s.Ended() >= s.Line && s.Ended() < s.Total
+	idle = idle || s.atBudget() && s.Ended() >= s.Reach
 	return s.Phase != None && !s.Phase.Final() && !idle
 }

@@ -44,6 +44,7 @@ func (d *worker) work(ctx context.Context, s State) error {
 			}
 			f.update(&news)
 			now.Phase, now.Paused, now.Priority = news.Phase, news.Paused, news.Priority
+			now.Budget, now.Uncounted = news.Budget, news.Uncounted
 			if now.Phase == InProgress && !now.Paused {
 				continue
 			}
@@ -71,7 +72,7 @@ func (d *worker) work(ctx context.Context, s State) error {
 		if ending || now.Paused && !starved {
 			next.Reach = max(tried, line)
 		} else {
-			next.Reach = max(now.Reach, reach(line, next.Ended(), now.Total, d.tuned.Load().window))
+			next.Reach = max(now.Reach, reach(line, next.Ended(), now.Total, now.window(&next.Tally, d.tuned.Load().window)))
 		}
 		done := next.Ended() == now.Total
 		news := !next.same(&now.Progress)

@@ -101,6 +101,10 @@ func (w *Worker) launch(c actor.Context, r *run, engine Engine, trial bool) {
 			last, textsMax := view.shared.leave()
 			m.shares, m.textsMax = !last, textsMax
 		}
+		if err == nil {
+			answer.Cost, answer.Currency = w.Price.Of(answer.PromptTokens, answer.OutputTokens), w.Price.Currency
+		}
+		stored := w.charge(r, &answer, err) // The dispatcher must know the usage before it refills the slot.
 		root.Send(self, m)
 		if asked && tooLong(err) && w.Elsewhere(w.Engine.Name(), r.Work) {
 			err = &task.Misfit{Err: err}
@@ -112,14 +116,23 @@ func (w *Worker) launch(c actor.Context, r *run, engine Engine, trial bool) {
 			err = w.passOn(self, root, r, e, err)
 		}
 		if err == nil {
-			answer.Cost = w.Price.Of(answer.PromptTokens, answer.OutputTokens)
 			w.Meter.Cost.WithLabelValues(w.Engine.Name()).Add(answer.Cost)
 			w.Meter.Tenants.Tokens(tenant.Of(r.ID), answer.PromptTokens, answer.OutputTokens)
-			err = w.check(r.Work, &answer)
+			err = task.Rejected(&answer, w.check(r.Work, &answer))
 		}
 		w.end(r, answer, err)
+		stored()
 		root.Send(self, acked{w})
 	})
+}
+
+// charge reports the usage of an answer to the caps of its tenant. The caller calls stored when the
+// answer is in the journal, or when it never will be.
+func (w *Worker) charge(r *run, a *task.Answer, err error) (stored func()) {
+	if err != nil || w.Charge == nil || r.Record.Lane().Endpoint == task.EndpointTool {
+		return func() {}
+	}
+	return w.Charge(tenant.Of(r.ID), a.Charge())
 }
 
 // ask does what needs the slot. asked tells whether the engine is what err is about.

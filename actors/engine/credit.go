@@ -92,7 +92,8 @@ func (w *Worker) takeBack(c actor.Context) {
 
 // credit tells the dispatcher what may come, and what went.
 func (w *Worker) credit(c actor.Context, offers []string, slots int) {
-	c.Send(w.Dispatcher, &dispatch.Credit{Engine: c.Self(), Name: w.Engine.Name(), Models: offers, Granted: w.granted, Held: w.held, Taken: w.received, Slots: slots, Keeps: keeps(w.Engine), Spent: w.gone()})
+	c.Send(w.Dispatcher, &dispatch.Credit{Engine: c.Self(), Name: w.Engine.Name(), Models: offers, Granted: w.granted, Held: w.held,
+		Taken: w.received, Slots: slots, Keeps: keeps(w.Engine), Spent: w.gone(), Price: w.Price})
 }
 
 // tell tells the dispatcher what went where no credit does: others may wait for the room that it had.

@@ -46,7 +46,7 @@ func (p Postman) Bring(x *task.Work, answer task.Answer, err error) {
 			return
 		}
 		// The task refuses it for ever, as too large perhaps: say so, rather than let its lease end.
-		err = fmt.Errorf("the answer cannot be stored: %w", err)
+		err = task.Rejected(&answer, fmt.Errorf("the answer cannot be stored: %w", err))
 	}
 	_ = p.record(x, &task.Lost{Attempt: x.Attempt, Epoch: x.Epoch, Err: err, RetryAfter: RetryAfterOf(err)}) // it is logged there
 }

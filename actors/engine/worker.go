@@ -45,6 +45,9 @@ type WorkerOptions struct {
 	Tracer      *trace.Tracer // records spans; nil: none
 	Log         *slog.Logger
 	Now         func() time.Time
+
+	// Charge is told what each answer used, before its slot is free. It may be nil.
+	Charge func(tenant string, used task.Charge) (stored func())
 }
 
 // Worker is the inference actor of one engine slot: it offers credit, runs the works

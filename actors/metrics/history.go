@@ -55,6 +55,7 @@ type Point struct {
 	Input     int      `json:"input,omitempty"`  // tokens
 	Output    int      `json:"output,omitempty"` // tokens
 	Cost      float64  `json:"cost,omitempty"`
+	Currency  string   `json:"currency,omitempty"` // of Cost; see AddCost
 	Failures  Bins     `json:"failures,omitempty"` // by fault.Kind
 	Phases    [3]Bins  `json:"phases"`             // durations of historyPhases
 	_         struct{} // fields by name
@@ -86,6 +87,8 @@ type Ended struct {
 	Output  int
 	Cost    float64
 
+	Currency string // of Cost
+
 	Queue, Run, Total time.Duration // negative: it had no such phase
 }
 
@@ -111,7 +114,7 @@ func (h *History) Ended(e *Ended) {
 		}
 		p.Input += e.Input
 		p.Output += e.Output
-		p.Cost += e.Cost
+		p.AddCost(e.Cost, e.Currency)
 		for i, d := range [...]time.Duration{e.Queue, e.Run, e.Total} {
 			if d >= 0 {
 				p.Phases[i].add(bins[i], 1)
@@ -195,6 +198,20 @@ func (h *History) Since(name string, first, steps int64) []Point {
 	return out
 }
 
+// SeveralCurrencies is the Currency of a Point whose costs cannot be added. Its Cost is 0.
+const SeveralCurrencies = "several"
+
+// AddCost adds an amount, unless its currency differs from that of the earlier ones.
+func (p *Point) AddCost(cost float64, currency string) {
+	switch {
+	case cost == 0 && currency != SeveralCurrencies:
+	case p.Currency == currency, p.Cost == 0 && p.Currency != SeveralCurrencies:
+		p.Cost, p.Currency = p.Cost+cost, currency
+	default:
+		p.Cost, p.Currency = 0, SeveralCurrencies
+	}
+}
+
 // Add adds what another point has.
 func (p *Point) Add(o *Point) {
 	p.Submitted += o.Submitted
@@ -203,7 +220,7 @@ func (p *Point) Add(o *Point) {
 	p.Cancelled += o.Cancelled
 	p.Input += o.Input
 	p.Output += o.Output
-	p.Cost += o.Cost
+	p.AddCost(o.Cost, o.Currency)
 	for _, b := range o.Failures {
 		p.Failures.add(b.Value, b.Count)
 	}

@@ -23,6 +23,11 @@ type Limits struct {
 	RequestsPerMinute int   `json:"requests_per_minute,omitempty" yaml:"requests_per_minute,omitempty" doc:"Maximum number of submitted tasks per minute. Further ones are refused with status 429. Lines of a batch do not count." minimum:"0"`
 	Queued            int   `json:"queued,omitempty" yaml:"queued,omitempty" doc:"Maximum number of tasks that have not ended. Further ones are refused with status 429. Lines of a batch count, but are not refused." minimum:"0"`
 	Bytes             Bytes `json:"bytes,omitempty" yaml:"bytes,omitempty" doc:"Maximum number of stored bytes, as a number or as text like 50GB: prompts and results of tasks, and files. Further tasks and files are refused with status 429. Results of accepted tasks and lines of a batch count, but are not refused." minimum:"0"`
+
+	TokensPerDay   int64  `json:"tokens_per_day,omitempty" yaml:"tokens_per_day,omitempty" doc:"Cap on the tokens of a day in UTC. At the cap, tasks wait." minimum:"0"`
+	TokensPerMonth int64  `json:"tokens_per_month,omitempty" yaml:"tokens_per_month,omitempty" doc:"Cap on the tokens of a calendar month in UTC. At the cap, tasks wait." minimum:"0"`
+	CostPerDay     string `json:"cost_per_day,omitempty" yaml:"cost_per_day,omitempty" doc:"Cap on the cost of a day in UTC, like 12.50 USD. Only engines with a price in this currency get the tenant's tasks."`
+	CostPerMonth   string `json:"cost_per_month,omitempty" yaml:"cost_per_month,omitempty" doc:"Cap on the cost of a calendar month in UTC, in the same currency as cost_per_day."`
 }
 
 // Class limits the tasks of some priorities, beside what limits all of the tenant's.
@@ -73,6 +78,9 @@ func (s *Terms) Check() error {
 	}
 	if s.Hard.Bytes < 0 || s.Hard.Bytes > bytesMax {
 		return bad("hard.bytes", "is %d: use 0 (no limit) to %d", s.Hard.Bytes, bytesMax)
+	}
+	if _, err := s.Hard.parseCaps(); err != nil {
+		return err
 	}
 	switch {
 	case s.Weight != 0 && !(s.Weight >= weightMin && s.Weight <= weightMax):
@@ -151,6 +159,9 @@ func (s Terms) String() string {
 	add(s.Hard.RequestsPerMinute, "requests per minute")
 	add(s.Hard.Queued, "queued")
 	add(int(s.Hard.Bytes), "bytes")
+	for _, c := range s.Hard.Caps() {
+		parts = append(parts, c.String())
+	}
 	for _, c := range s.Classes {
 		parts = append(parts, c.String())
 	}

@@ -97,6 +97,5 @@ func (r *Record) CheckIntermediate(a *Answer) error {
 		return nil
 	}
 	err := fault.New(fault.Invalid, "task.step", "", "the answer to %s %s, so later steps cannot use it", r.Where(), problem)
-	return &BrokenForm{Text: a.Text, Cut: true, PromptTokens: a.PromptTokens, OutputTokens: a.OutputTokens,
-		Err: err.WithRemedy("%s", remedy)}
+	return Rejected(a, &BrokenForm{Text: a.Text, Cut: true, Err: err.WithRemedy("%s", remedy)})
 }

@@ -61,6 +61,7 @@ type Answer struct {
 	PromptTokens int       `json:"prompt_tokens,omitempty"`
 	OutputTokens int       `json:"completion_tokens,omitempty"`
 	Cost         float64   `json:"cost,omitempty"`      // of its tokens, by the engine's price
+	Currency     string    `json:"currency,omitempty"`  // of Cost, if the price names one
 	Warning      string    `json:"warning,omitempty"`   // what may be wrong with it
 	StartedAt    time.Time `json:"started_at,omitzero"` // request to the engine sent
 	EndedAt      time.Time `json:"ended_at,omitzero"`
@@ -88,6 +89,10 @@ type Failure struct {
 	Answer       string `json:"answer,omitempty"` // what broke its promised form, its first BrokenMax bytes
 	PromptTokens int    `json:"prompt_tokens,omitempty"`
 	OutputTokens int    `json:"completion_tokens,omitempty"`
+
+	Model    string  `json:"model,omitempty" doc:"Model that gave the rejected answer."`
+	Cost     float64 `json:"cost,omitempty" doc:"Cost of the rejected answer."`
+	Currency string  `json:"currency,omitempty"`
 }
 
 // Text returns the message with the remedy.
@@ -110,6 +115,7 @@ func FailureOf(id string, err error) *Failure {
 	}
 	if e, ok := errors.AsType[*BrokenForm](err); ok {
 		f.Answer, f.PromptTokens, f.OutputTokens = e.Text, e.PromptTokens, e.OutputTokens
+		f.Model, f.Cost, f.Currency = e.Model, e.Cost.Nanos.Float(), e.Cost.Currency
 		if len(f.Answer) > BrokenMax {
 			f.Answer = strings.ToValidUTF8(f.Answer[:BrokenMax], "") + "…"
 		}
@@ -212,6 +218,8 @@ type Record struct {
 	Kept      int    `json:"kept,omitempty"`       // sum of its facts': what a program from before this count wrote is not in it
 	RetriedAs string `json:"retried_as,omitempty"` // the task that a failed one was tried again as
 
+	LostCosts Costs `json:"lost_costs,omitempty"` // of the tokens in Lost
+
 	TraceState string `json:"trace_state,omitempty"` // W3C tracestate beside Trace, for engines
 	Baggage    string `json:"baggage,omitempty"`     // W3C baggage, for engines
 }
@@ -241,13 +249,8 @@ func (r *Record) TraceID() string {
 	return r.Trace[at:end]
 }
 
-// Cost is what the answers cost by the prices of their engines, without those that broke their form.
-func (r *Record) Cost() (sum float64) {
-	for i := range r.Answers {
-		sum += r.Answers[i].Cost
-	}
-	return sum
-}
+// Cost is the amount of Costs, or 0 if they are in several currencies.
+func (r *Record) Cost() float64 { return r.Costs().Single().Nanos.Float() }
 
 // attemptsKept bounds a Record in memory; a task may have AttemptsMax a step.
 const attemptsKept = 20
@@ -339,6 +342,7 @@ func (r Record) Apply(f Fact) (Record, error) {
 	if f.Error != nil && r.State == Running {
 		r.Lost.Prompt += f.Error.PromptTokens
 		r.Lost.Output += f.Error.OutputTokens
+		r.LostCosts = r.LostCosts.Plus(f.Error.Charge().Cost)
 	}
 	if next.Final() && !r.State.Final() {
 		r.EndedAt, r.Repair = f.At, nil

@@ -29,6 +29,8 @@ type BrokenForm struct {
 	Cut          bool // before its end: nothing to repair
 	PromptTokens int
 	OutputTokens int
+	Model        string // as the engine named it
+	Cost         Money
 	Err          error // the fault that policy reads
 }
 

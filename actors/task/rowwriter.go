@@ -117,6 +117,7 @@ func (w *rowWriter) answer(a *Answer) {
 	w.signed("prompt_tokens", int64(a.PromptTokens))
 	w.signed("completion_tokens", int64(a.OutputTokens))
 	w.value("cost", &a.Cost, a.Cost != 0)
+	w.text("currency", a.Currency)
 	w.text("warning", a.Warning)
 	w.time("started_at", a.StartedAt)
 	w.time("ended_at", a.EndedAt)

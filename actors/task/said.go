@@ -22,6 +22,8 @@ type Said struct {
 	Broke  string          `json:"broke,omitempty"` // the answer of a BrokenForm
 	Cut    string          `json:"cut,omitempty"`   // in place of Broke, which programs from before it would repair
 	Tokens Tokens          `json:"tokens,omitzero"` // of that answer
+	Model  string          `json:"model,omitempty"` // of that answer
+	Cost   Money           `json:"cost,omitzero"`   // of that answer
 	Misfit bool            `json:"misfit,omitempty"`
 	Shut   bool            `json:"shut,omitempty"`   // a Refusing
 	Always bool            `json:"always,omitempty"` // of it
@@ -42,6 +44,7 @@ func SaidOf(err error) *Said {
 	}
 	if e, ok := errors.AsType[*BrokenForm](err); ok {
 		s.Broke, s.Tokens = e.Text, Tokens{e.PromptTokens, e.OutputTokens}
+		s.Model, s.Cost = e.Model, e.Cost
 		if e.Cut {
 			s.Broke, s.Cut = "", e.Text
 		}
@@ -68,8 +71,9 @@ func (s *Said) Err() error {
 	switch {
 	case s.Status != 0:
 		return &EngineError{Status: s.Status, Body: s.Body, Err: err}
-	case s.Broke != "" || s.Cut != "":
-		return &BrokenForm{Text: s.Broke + s.Cut, Cut: s.Cut != "", PromptTokens: s.Tokens.Prompt, OutputTokens: s.Tokens.Output, Err: err}
+	case s.Broke != "" || s.Cut != "" || s.Tokens != Tokens{}:
+		return &BrokenForm{Text: s.Broke + s.Cut, Cut: s.Cut != "", PromptTokens: s.Tokens.Prompt, OutputTokens: s.Tokens.Output,
+			Model: s.Model, Cost: s.Cost, Err: err}
 	}
 	return err
 }

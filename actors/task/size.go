@@ -23,12 +23,12 @@ func (r *Record) SizeMax() int {
 	}
 	for _, a := range r.Answers {
 		n += textSize(a.Text) + textSize(a.Reasoning) + textSize(a.Warning) + len(a.Body) + textSize(a.Model) +
-			placeSize(a.Second) + 9*sizePart
+			placeSize(a.Second) + 10*sizePart
 	}
 	if p := r.Repair; p != nil {
 		n += textSize(p.Text) + textSize(p.Error)
 	}
-	n += failureSize(r.Error) + failureSize(r.CallbackReason)
+	n += failureSize(r.Error) + failureSize(r.CallbackReason) + len(r.LostCosts)*sizePart
 	if l := r.Line; l != nil {
 		n += textSize(l.Batch) + textSize(l.CustomID) + textSize(l.Model) + 2*sizePart
 	}
@@ -57,7 +57,7 @@ func failureSize(f *Failure) int {
 	if f == nil {
 		return 0
 	}
-	return textSize(f.Message) + textSize(f.Remedy) + len(f.Body) + textSize(f.Answer) + 4*sizePart
+	return textSize(f.Message) + textSize(f.Remedy) + len(f.Body) + textSize(f.Answer) + textSize(f.Model) + 5*sizePart
 }
 
 func placeSize(p *Place) int {

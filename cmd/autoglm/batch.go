@@ -33,7 +33,7 @@ func newBatch(app *cli.App) *cobra.Command {
 		newBatchSay(app, "cancel", "Cancel a batch", "Answers that are already complete are kept. The other lines are listed in the error file."),
 		newBatchSay(app, "pause", "Pause a batch", "Tasks that were already created continue; no new ones are created."),
 		newBatchSay(app, "resume", "Resume a paused batch", ""),
-		newBatchRetry(app))
+		newBatchBudget(app), newBatchRetry(app))
 	return cmd
 }
 
@@ -73,6 +73,7 @@ func newBatchCreate(app *cli.App) *cobra.Command {
 	cmd.Flags().BoolVar(&q.MixedModels, "mixed-models", false, "allow requests for different models in one batch")
 	cmd.Flags().StringVar(&q.CallbackURL, "callback-url", "", "`URL` to notify when the batch has ended")
 	priorityFlag(cmd, &q.Priority, "for lines without one (default normal)")
+	budgetFlag(cmd, &q.Budget, "(default: none)")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the batch has ended")
 	return cmd
 }
@@ -113,6 +114,12 @@ func showBatch(app *cli.App, b *client.Batch) error {
 		status += " (paused)"
 	}
 	line("status", status)
+	if b.Waiting != "" {
+		line("waiting", b.Waiting)
+	}
+	if b.Budget != "" {
+		line("budget", b.Budget)
+	}
 	line("endpoint", b.Endpoint)
 	line("lines", fmt.Sprintf("%d: %d completed, %d failed", b.Counts.Total, b.Counts.Completed, b.Counts.Failed))
 	if b.Counts.Total > 0 && !b.Final() {
@@ -212,10 +219,10 @@ func or(s *string) string {
 	return *s
 }
 
-// problemOf is the first error of a batch that was refused.
+// problemOf is the first error of a batch that was refused, or why a batch waits.
 func problemOf(b *client.Batch) string {
 	if b.Errors == nil || len(b.Errors.Data) == 0 {
-		return ""
+		return cli.Cut(b.Waiting, 60)
 	}
 	e := b.Errors.Data[0]
 	text := e.Code + ": " + e.Message
@@ -281,6 +288,7 @@ func newBatchRetry(app *cli.App) *cobra.Command {
 	app.ClientFlags(cmd)
 	cmd.Flags().StringVar(&q.Window, "window", "", "`time` limit of the new batch (default: that of the original batch)")
 	priorityFlag(cmd, &q.Priority, "(default: that of the original batch)")
+	budgetFlag(cmd, &q.Budget, "(default: that of the original batch)")
 	return cmd
 }
 
@@ -297,6 +305,7 @@ const batchEvery = 500 * time.Millisecond
 func watchBatch(ctx context.Context, app *cli.App, c *client.Client, id string) error {
 	var p *cli.Progress
 	var shown int64
+	notice := waitNotice{app: app}
 	tick := time.NewTicker(batchEvery)
 	defer tick.Stop()
 	for {
@@ -311,6 +320,7 @@ func watchBatch(ctx context.Context, app *cli.App, c *client.Client, id string) 
 			p.Add(int(b.Counts.Completed + b.Counts.Failed - shown))
 			shown = b.Counts.Completed + b.Counts.Failed
 		}
+		notice.show(b)
 		if b.Final() {
 			if p != nil {
 				p.Done()

@@ -34,6 +34,9 @@ autoglm backups 's3://my-bucket/autoglm?region=eu-central-1'`,
 	"batch": `
 autoglm batch create requests.jsonl --wait
 autoglm batch results batch_1f0c --out answers.jsonl --errors failed.jsonl`,
+	"batch budget": `
+autoglm batch budget batch_1f0c '20 USD'
+autoglm batch budget batch_1f0c none`,
 	"batch cancel": `
 autoglm batch cancel batch_1f0c`,
 	"batch create": `
@@ -306,6 +309,10 @@ autoglm table mails.xlsx --ask 'Classify: {Text}' --columns 'topic; urgency: 1-5
 autoglm task explain a1`,
 	"task explain": `
 autoglm task explain a1`,
+	"usage": `
+autoglm usage
+autoglm usage --month 2026-01 --by tenant -o csv > invoice.csv
+autoglm usage --from 2026-01-01 --to 2026-03-31 --by month,model --tenant acme`,
 	"version": `
 autoglm version`,
 	"watch": `

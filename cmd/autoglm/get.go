@@ -123,7 +123,12 @@ func writeTask(app *cli.App, t *wire.Task, why string) error {
 	if t.Usage.TotalTokens > 0 {
 		row("tokens", fmt.Sprintf("%d in, %d out", t.Usage.PromptTokens, t.Usage.CompletionTokens))
 		if t.Usage.Cost > 0 {
-			row("cost", fmt.Sprintf("%.4g", t.Usage.Cost))
+			row("cost", task.Money{Nanos: task.NanosOf(t.Usage.Cost), Currency: t.Usage.Currency}.String())
+		}
+		if t.Usage.Costs != nil {
+			for _, cost := range *t.Usage.Costs {
+				row("cost", cost.String())
+			}
 		}
 	}
 	row("warning", t.Warning)

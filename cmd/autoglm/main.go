@@ -10,7 +10,7 @@
 //	sink                           where results are written to as they come
 //	source                         message brokers whose messages become tasks
 //	init dev cluster               a cluster: its certificates, one on this machine, what its nodes do
-//	key quota                      who may use it, and how much of it
+//	key quota usage                who may use it, how much of it, and what was used
 //	audit callback-secret          who administered it, who vouches for callbacks
 //	status doctor backup restore   the node
 //	config                         settings, changed while nodes run
@@ -73,7 +73,7 @@ func newRoot(app *cli.App) *cobra.Command {
 	}
 	group("tasks", newTable(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app), newTask(app), newDead(app), newResults(app), newExport(app), newBatch(app), newSchedule(app), newSink(app), newSource(app))
 	group("node", newServe(app), newInit(app), newDev(app), newStatus(app), newDoctor(app), newConfig(app), newModel(app), newActor(app),
-		newCluster(app), newAPIKeys(app), newQuota(app), newAudit(app), newCallbackSecret(app),
+		newCluster(app), newAPIKeys(app), newQuota(app), newUsage(app), newAudit(app), newCallbackSecret(app),
 		newBackup(app), newBackups(app), newRestore(app), newEncryptionKey(app))
 	group("try", newDemo(app), bench.NewCommand(bench.WithPrompts(demo.Tasks)))
 	root.AddCommand(newVersion(app), newMan(app))

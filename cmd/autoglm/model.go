@@ -155,12 +155,13 @@ func figures(answered, failed uint64, mean float64) string {
 
 // modelFlags are of every command that changes an engine.
 type modelFlags struct {
-	node   string
-	noWait bool
-	limit  time.Duration
-	spec   wire.EngineSpec
-	limits wire.EngineLimits
-	cost   []float64 // of a million tokens: of prompts, of answers
+	node     string
+	noWait   bool
+	limit    time.Duration
+	spec     wire.EngineSpec
+	limits   wire.EngineLimits
+	cost     []float64 // of a million tokens: of prompts, of answers
+	currency string    // of cost
 }
 
 func (m *modelFlags) add(app *cli.App, cmd *cobra.Command, node, nodes string) {
@@ -193,7 +194,8 @@ func (m *modelFlags) addSpec(cmd *cobra.Command) {
 	f.StringVar(&m.limits.Memory, "memory-limit", "", "maximum memory of each process in `bytes`, like 8GiB")
 	f.IntVar(&m.limits.IOWeight, "io-weight", 0, "disk priority as a `share` from 1 to 10000; other programs have 100")
 	f.IntVar(&m.limits.Nice, "nice", 0, "niceness of each process, `1` to 19")
-	f.Float64SliceVar(&m.cost, "cost", nil, "price of a million tokens, as `INPUT,OUTPUT`, in any currency")
+	f.Float64SliceVar(&m.cost, "cost", nil, "price of a million tokens, as `INPUT,OUTPUT`")
+	f.StringVar(&m.currency, "currency", "", "currency of --cost, as a `code` like USD")
 	f.IntVar(&m.spec.Concurrency, "concurrency", 0, "maximum number of parallel `requests` (default: its slots; 16 for a URL)")
 	f.StringVar(&m.spec.APIKeyEnv, "api-key-env", "", "environment `variable` of the node with the API key for the URL; its name must start with ENGINE_")
 	f.StringToStringVar(&m.spec.Headers, "header", nil, "HTTP header for requests to the URL, as `NAME=VALUE`; repeatable")
@@ -220,10 +222,10 @@ func (m *modelFlags) run(cmd *cobra.Command, app *cli.App, what string, begin fu
 	if m.limits != (wire.EngineLimits{}) {
 		m.spec.Limits = &m.limits
 	}
-	switch len(m.cost) {
-	case 0:
-	case 2:
-		m.spec.Cost = &wire.EngineCost{Input: m.cost[0], Output: m.cost[1]}
+	switch {
+	case len(m.cost) == 0 && m.currency == "":
+	case len(m.cost) == 2:
+		m.spec.Cost = &wire.EngineCost{Input: m.cost[0], Output: m.cost[1], Currency: strings.ToUpper(m.currency)}
 	default:
 		return cli.Usage("--cost needs two prices of a million tokens, for prompts and for answers, like --cost 0.5,1.5")
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -16,8 +17,8 @@ func newQuota(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "quota", Short: "Manage the quotas of tenants",
 		Long: "A quota limits a tenant in the whole cluster: tasks that run at once, tokens per minute, submitted tasks per minute, waiting tasks and stored\n" +
-			"bytes. It also sets the tenant's weight for fair sharing. Tasks over the limit wait, " +
-			"or are refused with status 429. More: docs/quotas.md.",
+			"bytes, and tokens or money per day and month. It also sets the tenant's weight for fair sharing.\n" +
+			"Tasks over the limit wait, or are refused with status 429. More: docs/quotas.md.",
 	}
 	cli.Group(cmd)
 	cmd.AddCommand(newQuotaApply(app), newQuotaList(app), newQuotaDelete(app))
@@ -94,11 +95,43 @@ func newQuotaList(app *cli.App) *cobra.Command {
 				}
 				tab.Row(q.Tenant, weight, of(q.Used.Running, q.Hard.Running), of(q.Used.Waiting, q.Hard.Queued), rate(q.Used.Tokens, q.Hard.TokensPerMinute), rate(q.Used.Requests, q.Hard.RequestsPerMinute), of(q.Used.Bytes, int(q.Hard.Bytes)), strings.Join(classes, "; "), over, tokens, requests, used)
 			}
-			return tab.Write(app.Out)
+			if err := tab.Write(app.Out); err != nil {
+				return err
+			}
+			return writeCaps(app.Out, all)
 		},
 	}
 	app.ClientFlags(cmd)
 	return cmd
+}
+
+// writeCaps shows the daily and monthly caps, if there are any.
+func writeCaps(w io.Writer, all []wire.Quota) error {
+	if !slices.ContainsFunc(all, func(q wire.Quota) bool { return len(q.Used.Caps) > 0 }) {
+		return nil
+	}
+	var capped []string
+	tab := cli.NewTable("TENANT", "CAP", "USED>", "LIMIT>", "PERIOD ENDS")
+	for _, q := range all {
+		for _, u := range q.Used.Caps {
+			limit := quota.Budget{Amount: u.Limit, Currency: u.Currency}
+			tab.Row(q.Tenant, u.Name, limit.Format(u.Used), limit, u.Until.UTC().Format("2006-01-02 15:04 MST"))
+		}
+		if q.Used.Capped != "" {
+			capped = append(capped, q.Used.Capped)
+		}
+	}
+	fmt.Fprintln(w)
+	err := tab.Write(w)
+	writeCapped(w, capped)
+	return err
+}
+
+// writeCapped shows why caps make tasks wait.
+func writeCapped(w io.Writer, reasons []string) {
+	if len(reasons) > 0 {
+		fmt.Fprintf(w, "\nwaiting: %s\n", strings.Join(reasons, "\nwaiting: "))
+	}
 }
 
 // lately shows what was used in the last minute, and by classes; "-" where nobody counts it.

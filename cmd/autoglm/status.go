@@ -145,6 +145,7 @@ func writeStatus(w io.Writer, st *wire.Status) error {
 	if err := writeTenants(w, st.Tenants, count); err != nil {
 		return err
 	}
+	writeCapped(w, st.Capped)
 	if len(st.Queues) > 0 {
 		var warnings []string
 		fmt.Fprintln(w)

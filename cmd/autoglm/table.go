@@ -27,6 +27,7 @@ type tableFlags struct {
 	asks                 []string
 	columns, schema      string
 	out, format, answers string
+	budget               string
 	sample               int
 	parameters           parameterFlags
 	job                  tablerun.Job
@@ -61,6 +62,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.BoolVar(&f.job.Options.NoHeader, "no-header", false, "the first row is data; the columns are column_1, column_2 and so on")
 	flags.StringVar(&f.answers, "answers", "", "`file` that keeps the answers (default: "+filepath.Join("autoglm", "answers.db")+" in the cache directory of the user)")
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
+	budgetFlag(cmd, &f.budget, "(run the command again to raise it)")
 	f.parameters.add(cmd)
 	priorityFlag(cmd, &f.job.Priority, "(default normal)")
 	cli.Complete(cmd, "format", tablefile.Formats()...)
@@ -186,7 +188,7 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, path string) (err er
 	if _, err := c.Health(ctx); err != nil { // before a long table is read
 		return err
 	}
-	f.job.Client, f.job.Server, f.job.Every = c, app.Server, batchEvery
+	f.job.Client, f.job.Server, f.job.Every = &budgetClient{c, f.budget, waitNotice{app: app}}, app.Server, batchEvery
 	var p *cli.Progress
 	shown := 0
 	f.job.Progress = func(n tablerun.Count) {

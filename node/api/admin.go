@@ -54,7 +54,7 @@ func statusOf(st Status) wire.Status {
 	out := wire.Status{
 		Ready: st.Ready, Reason: st.Reason, Node: st.Node, Version: st.Version, StartedAt: st.StartedAt,
 		Shards: st.Shards, ShardsOwned: st.Owned, Tasks: st.Tasks, AllTasks: st.All, Partial: st.Partial,
-		Queues: []wire.Queue{}, Engines: []wire.Engine{},
+		Queues: []wire.Queue{}, Engines: []wire.Engine{}, Capped: st.Capped,
 		Disk: wire.Disk{FreeBytes: st.DiskFree, ReserveBytes: st.DiskNeeded, Full: st.DiskFull},
 	}
 	if out.Tasks == nil {

@@ -83,6 +83,9 @@ func (s *Server) routes(mux *http.ServeMux) error {
 	if s.quotas != nil {
 		s.quotaRoutes(api)
 	}
+	if s.usage.Report != nil {
+		s.usageRoutes(api)
+	}
 	if s.config != nil {
 		s.configRoutes(mux, api)
 	}

@@ -45,6 +45,7 @@ type Server struct {
 	sources   Sources   // may be nil
 	schedules Schedules // may be nil
 	quotas    Quotas    // may be nil
+	usage     Usage     // may be zero
 	engines   Engines   // may be nil
 	config    Config    // may be nil
 	backups   Backups   // may be nil

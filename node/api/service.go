@@ -122,6 +122,7 @@ type Status struct {
 	Queues     []Queue          // waiting tasks
 	All        map[string]int64 // Tasks of all tenants, where there are Tenants
 	Tenants    []TenantLoad     // the busiest first; for the operator, where several tenants have had tasks
+	Capped     []string         // why caps make tasks wait, one text for each tenant
 	Engines    []EngineStatus   //
 	DiskFree   uint64           // bytes
 	DiskNeeded uint64           // bytes below which new tasks are refused with 507

@@ -90,8 +90,10 @@ func statsOf(p Period, h History) wire.Stats {
 			points[n].Add(&h.Points[i])
 		}
 	}
+	var total metrics.Point
 	for n := range points {
 		x := &points[n]
+		total.AddCost(x.Cost, x.Currency)
 		w.Submitted[n], w.Completed[n], w.Failed[n], w.Cancelled[n] = x.Submitted, x.Completed, x.Failed, x.Cancelled
 		w.InputTokens[n], w.OutputTokens[n], w.Cost[n] = x.Input, x.Output, x.Cost
 		for _, b := range x.Failures {
@@ -105,6 +107,9 @@ func statsOf(p Period, h History) wire.Stats {
 			}
 			l.P50[n], l.P95[n] = quantile(bins, 0.5), quantile(bins, 0.95)
 		}
+	}
+	if w.Currency = total.Currency; w.Currency == metrics.SeveralCurrencies {
+		clear(w.Cost)
 	}
 	return w
 }

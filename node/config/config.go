@@ -133,7 +133,7 @@ type EngineConfig struct {
 	Slots   int    `koanf:"slots" only:"processes" doc:"Parallel requests for each worker."`
 	Ctx     int    `koanf:"ctx" only:"processes" doc:"Context size in tokens, for prompt and answer."`
 
-	Cost   *CostConfig   `koanf:"cost" doc:"Price of a million tokens, in any currency: {input: 0.5, output: 1.5}. Tasks and metrics then contain the cost."`
+	Cost   *CostConfig   `koanf:"cost" doc:"Price of a million tokens: {input: 0.5, output: 1.5, currency: USD}. Tasks, usage and metrics then contain the cost."`
 	Limits *LimitsConfig `koanf:"limits" only:"processes" doc:"Resource limits of each process of the engine: {cpu: 2, memory: 8GiB, io_weight: 50, nice: 5}. Each is optional."`
 
 	// Of a command.
@@ -149,6 +149,8 @@ type EngineConfig struct {
 type CostConfig struct {
 	Input  float64 `koanf:"input" doc:"Price for prompts."`
 	Output float64 `koanf:"output" doc:"Price for answers."`
+
+	Currency string `koanf:"currency" doc:"Currency of the prices, as three capital letters like USD. Caps and budgets in money need it."`
 }
 
 // LimitsConfig bounds one process; what is 0 is not bounded.

@@ -89,6 +89,9 @@ func (e *EngineConfig) check(w *wrong, prefix string) bool {
 	w.when(e.Prefetch < 0 || e.Prefetch > concurrencyMax, prefix+"prefetch", e.Prefetch, "use 1 to %d, or 0 for the default", concurrencyMax)
 	w.when(slices.ContainsFunc(e.Endpoints, func(x string) bool { return !slices.Contains(task.Endpoints(), x) }), prefix+"endpoints", strings.Join(e.Endpoints, ", "), "use one or more of %s", strings.Join(task.Endpoints(), ", "))
 	w.when(e.Cost != nil && !(e.Cost.Input >= 0 && e.Cost.Output >= 0 && e.Cost.Input+e.Cost.Output < 1e12), prefix+"cost", e.Cost, "use prices of 0 or more for a million tokens, like {input: 0.5, output: 1.5}")
+	if e.Cost != nil && e.Cost.Currency != "" {
+		w.when(!task.IsCurrency(e.Cost.Currency), prefix+"cost.currency", e.Cost.Currency, "use three capital letters, like USD")
+	}
 	w.when(e.Timeout < 0, prefix+"timeout", e.Timeout, "use 0s or more")
 	w.when(e.APIKeyEnv != "" && os.Getenv(e.APIKeyEnv) == "", prefix+"api_key_env", e.APIKeyEnv+", which is not set", "export %s=…", e.APIKeyEnv)
 	e.checkParams(w, prefix)

@@ -102,7 +102,7 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 	}
 	var price engine.Price
 	if c.Cost != nil {
-		price = engine.Price{Input: c.Cost.Input, Output: c.Cost.Output}
+		price = engine.Price(*c.Cost)
 	}
 	for _, e := range es {
 		m.engines = append(m.engines, actors.Engine{Engine: engine.WithAliases(e, aliases), Endpoints: endpoints, Named: named,

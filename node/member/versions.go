@@ -23,7 +23,8 @@ const (
 	LevelHeaders      = 13 // header_row and no_header of a table
 	LevelSessions     = 14 // sessions of the dashboard
 	LevelBackups      = 15 // backups of all shards at one moment
-	LevelCurrent      = LevelBackups
+	LevelBudgets      = 16 // daily and monthly caps of quotas, and budgets of batches
+	LevelCurrent      = LevelBudgets
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

@@ -47,6 +47,10 @@ type Options struct {
 	AskRemote  func(models []string)                // asks the other nodes what waits of these, to answer by Ready; must not block. nil: there are none
 	Now        func() time.Time
 	Log        *slog.Logger
+
+	// Affords returns how many of n tasks the daily and monthly caps of a tenant allow on an
+	// engine. It may be nil.
+	Affords func(tenant, engine string, price task.Price, n int) int
 }
 
 // Dispatcher is the actor between queues and engines of one node.

@@ -25,6 +25,7 @@ type (
 		Slots   int            // works that it runs or could begin at once; Granted has those that would wait for a slot too
 		Keeps   int            // prompts that its prefix cache holds; 0: many, or nobody knows
 		Spent   []Spent        // what ended since the Credit before; one for each Whose
+		Price   task.Price     // of its tokens
 	}
 	// Ended is a Credit's Spent, of an inference actor that has nothing to offer now.
 	Ended struct {

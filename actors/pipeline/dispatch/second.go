@@ -91,7 +91,9 @@ func (b *Dispatcher) spareFor(l hedge.Late) (best *slot) {
 	queue := queueOf(l.Work)
 	for _, s := range b.order {
 		if s.Name != l.Engine && s.spare() > 0 && s.serves(queue) && b.parts.room(s.Name, b.coming, b.takes(queue)) > 0 && (best == nil || s.spare() > best.spare()) {
-			best = s
+			if b.affords(s, WhoseIs(l.Work).Tenant, queue, 1) > 0 {
+				best = s
+			}
 		}
 	}
 	return best

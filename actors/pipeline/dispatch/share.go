@@ -129,15 +129,25 @@ func (b *Dispatcher) claimOf(c actor.Context, s *slot, now time.Time, soon func(
 		if n <= 0 {
 			return 0
 		}
-		return b.Quota.Room(l.Tenant, l.Priority, n)
+		return b.affords(s, l.Tenant, l.Queue, b.Quota.Room(l.Tenant, l.Priority, n))
 	}
 	for _, g := range b.turns.Plan(now, free, room) {
-		n := b.Quota.Reserve(g.Lane.Tenant, g.Lane.Priority, g.N) // two lanes may share a quota
+		n := b.affords(s, g.Lane.Tenant, g.Lane.Queue, g.N) // two lanes may share a quota
+		n = b.Quota.Reserve(g.Lane.Tenant, g.Lane.Priority, n)
 		b.turns.Settle(g.Lane, g.N-n, g.Each, nil)
 		if g.N = n; n > 0 {
 			b.ask(c, s, g, due[g.Lane], now)
 		}
 	}
+}
+
+// affords returns how many of n tasks of a queue the caps of their tenant allow on an engine. Tools
+// use no tokens, so caps do not apply to them.
+func (b *Dispatcher) affords(s *slot, tenant, queue string, n int) int {
+	if b.Affords == nil || task.SplitQueue(queue).Endpoint == task.EndpointTool {
+		return n
+	}
+	return b.Affords(tenant, s.Name, s.Price, n)
 }
 
 // coming is how many works an engine is about to be given.

@@ -14,7 +14,7 @@ import (
 func (t *Task) lost(c *context, m *task.Lost, crashed bool) {
 	r := c.State()
 	now := clock(c)
-	if t.expired(c, now) {
+	if t.expiredAfter(c, now, m.Err) {
 		return
 	}
 	if p, reason := r.RepairOf(m.Err); p != nil {

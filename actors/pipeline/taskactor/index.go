@@ -124,7 +124,7 @@ func index(id string, before, after task.Record) (rows []persistence.Index) {
 	if is == task.None { // it is erased
 		return unindexed(&before, id)
 	}
-	rows = make([]persistence.Index, 0, 2) // the row of the old state, and that of the new one
+	rows = make([]persistence.Index, 0, 3) // the rows of the old state, the new state and the usage
 	if was == task.None {
 		put(indexOf(IndexAll, id), entity.NewestKey(after.CreatedAt, id), nil)
 	}

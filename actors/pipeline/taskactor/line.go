@@ -77,7 +77,13 @@ type LineRow struct {
 	PromptTokens int
 	OutputTokens int
 	Cost         int // in billionths of the currency of the engines' prices
+
+	Currency string // of Cost; SeveralCurrencies if Cost is 0 because it cannot be added up
+	Unpriced bool   // Some of its tokens have no price in Currency.
 }
+
+// SeveralCurrencies is the Currency of a line whose engines have prices in different currencies.
+const SeveralCurrencies = "several"
 
 // CostUnit is what a cost of 1 is in a LineRow.
 const CostUnit = 1e9
@@ -87,6 +93,7 @@ const (
 	lineFailed = 1 << iota
 	lineIncomplete
 	lineWarned
+	lineUnpriced
 )
 
 // Encode makes the row's value: a byte of flags, then numbers.
@@ -101,11 +108,17 @@ func (r LineRow) Encode() []byte {
 	if r.Warned {
 		b[0] |= lineWarned
 	}
+	if r.Unpriced {
+		b[0] |= lineUnpriced
+	}
 	for _, n := range []int{r.Size, r.PromptTokens, r.OutputTokens} {
 		b = binary.AppendUvarint(b, uint64(max(0, n)))
 	}
-	if r.Cost > 0 {
+	if r.Cost > 0 || r.Currency != "" {
 		b = binary.AppendUvarint(b, uint64(r.Cost))
+	}
+	if r.Currency != "" {
+		b = append(append(b, r.Currency...), 0)
 	}
 	return b
 }
@@ -116,6 +129,7 @@ func ParseLineRow(b []byte) (r LineRow, ok bool) {
 		return r, false
 	}
 	r.Failed, r.Incomplete, r.Warned = b[0]&lineFailed != 0, b[0]&lineIncomplete != 0, b[0]&lineWarned != 0
+	r.Unpriced = b[0]&lineUnpriced != 0
 	b = b[1:]
 	for i, n := range []*int{&r.Size, &r.PromptTokens, &r.OutputTokens, &r.Cost} {
 		if i == 3 && len(b) == 0 { // it cost nothing, or an older program wrote it
@@ -127,6 +141,9 @@ func ParseLineRow(b []byte) (r LineRow, ok bool) {
 		}
 		*n, b = int(v), b[used:]
 	}
+	if currency, _, ended := bytes.Cut(b, []byte{0}); ended {
+		r.Currency = string(currency)
+	}
 	return r, true
 }
 
@@ -135,11 +152,7 @@ func lineRows(r *task.Record, id string) []persistence.Index {
 	row := LineRow{Failed: r.State != task.Completed, Size: len(textio.Escape(AppendLine(r, nil, id)))}
 	row.Incomplete = r.Incomplete() != ""
 	row.Warned = !row.Failed && !row.Incomplete && r.Warning() != ""
-	for _, a := range r.Answers {
-		row.PromptTokens += a.PromptTokens
-		row.OutputTokens += a.OutputTokens
-	}
-	row.Cost = int(min(r.Cost()*CostUnit, math.MaxInt32*CostUnit))
+	row.setUsage(r)
 	value := row.Encode()
 	return []persistence.Index{
 		{Name: IndexLine, Key: LineKey(r.Line.Batch, r.Line.Number), Value: value},

@@ -65,7 +65,7 @@ func (t *Task) Kind() *entity.Kind[task.Record, task.Fact] {
 		Apply:        task.Record.Apply,
 		Behave:       t.behavior,
 		Enter:        t.enter,
-		Index:        index,
+		Index:        indexWithUsage,
 		Count:        count,
 		Timer:        timer,
 		Nap:          true, // a waiting task is a row in an index, not an actor
@@ -254,13 +254,23 @@ func (t *Task) again(c *context, m *task.Submit) {
 // late drops what an older attempt, or one under an older owner, still says.
 func (t *Task) late(c *context) { c.Reply(task.Dropped{}) }
 
-func (t *Task) expired(c *context, now time.Time) bool {
+func (t *Task) expired(c *context, now time.Time) bool { return t.expiredAfter(c, now, nil) }
+
+// expiredAfter fails a task whose deadline has passed. If the attempt has just ended with the error
+// cause, the task still counts the tokens of a rejected answer.
+func (t *Task) expiredAfter(c *context, now time.Time, cause error) bool {
 	r := c.State()
 	if d := r.Spec.Deadline; d == nil || d.After(c.Wall()) {
 		return false
 	}
 	err := fault.New(fault.Timeout, "task", c.ID(), "the task did not end before its deadline %v; autoglm dead retry runs it again without a deadline", r.Spec.Deadline.UTC().Format(time.RFC3339))
-	c.Commit(task.Fact{Event: task.Expired, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), err)})
+	f := task.FailureOf(c.ID(), err)
+	if cause != nil {
+		used := task.FailureOf(c.ID(), cause)
+		f.PromptTokens, f.OutputTokens = used.PromptTokens, used.OutputTokens
+		f.Model, f.Cost, f.Currency = used.Model, used.Cost, used.Currency
+	}
+	c.Commit(task.Fact{Event: task.Expired, At: now, Attempt: r.Attempt, Error: f})
 	if _, claim := c.Message().(*Claim); claim {
 		c.ReplyWith(func(task.Record) any { return nil })
 	}

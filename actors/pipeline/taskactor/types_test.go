@@ -38,6 +38,7 @@ func full(t testing.TB) task.Record {
 	r := task.Record{State: task.Running, Version: 9, Spec: spec, Model: "m", Trace: traceparent, TraceState: "a=1", Baggage: "b=2", Line: &task.Line{Batch: "b", Number: 7, CustomID: "c", Model: "m"}, CreatedAt: at, UpdatedAt: at, Attempt: 4, Tries: 2, Moves: 1, Refusals: 2, Bounded: 1, Crashes: 1, Keeps: true, Epoch: 6, Boot: "boot", Lease: at, NotBefore: at, AtOnce: true, Fair: true, Dated: true,
 		Answers: []task.Answer{answer}, Lost: task.Tokens{Prompt: 3, Output: 4}, Error: failure, EndedAt: at, Repairs: 1, Repair: &task.Repair{Text: "<a>", Error: "e"}, Callback: task.CallbackWaiting, CallbackTries: 2, CallbackNext: at, CallbackReason: failure, Kept: 8, RetriedAs: "t2",
 		Attempts: []task.Attempt{{Number: 4, Step: 1, Node: "n", Engine: "e", ClaimedAt: at, Answer: &answer, EndedAt: at, Outcome: "answered", Error: failure}}}
+	r.LostCosts = task.Costs{{Nanos: 7, Currency: "USD"}}
 	v := reflect.ValueOf(r)
 	for i := range v.NumField() {
 		require.False(t, v.Field(i).IsZero(), "set Record.%s here", v.Type().Field(i).Name)

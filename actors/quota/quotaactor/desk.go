@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
+	"github.com/open-autoglm/autoglm/actors/usage"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -27,6 +28,7 @@ const (
 // Options of a Desk. All are needed.
 type Options struct {
 	Router  *cluster.Router
+	Usage   *usage.Ledger
 	Alone   bool          // no other node may have shares
 	Boot    func() string // of this process, as the others know it
 	Changed func()        // shares changed: what was held up may go; must not block
@@ -51,7 +53,7 @@ type Desk struct {
 
 // NewDesk returns a desk that gives nothing out before Start.
 func NewDesk(o Options) *Desk {
-	d := &Desk{Shares: NewShares(o.Mono), o: o, router: o.Router, lender: newLender(o.Router, o.Alone, o.Mono), asking: make(chan struct{}, 1)}
+	d := &Desk{Shares: NewShares(o.Mono), o: o, router: o.Router, lender: newLender(o), asking: make(chan struct{}, 1)}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	return d
 }
@@ -61,6 +63,7 @@ func (d *Desk) Start() {
 	d.router.HandleOwner(opLease, d.lender.serve)
 	d.router.HandleOwner(opSpent, d.lender.spent)
 	d.router.HandleNode(opHand, d.lender.hand)
+	d.router.HandleNode(opRefresh, d.serveRefresh)
 	d.wg.Go(d.run)
 }
 

@@ -4,6 +4,7 @@
 //	                         │ its owner lends them out
 //	node ── ask, each second: what I have in hand, and would like ──► Ledger ── shares, for leaseFor ──► node
 //	dispatcher ── Reserve ──► Shares: running tasks, tokens a minute      (more waits)
+//	dispatcher ── Affords ──► Shares: daily and monthly caps          (more waits)
 //	API ────── Admit ────► Shares: requests a minute, tasks waiting    (more is 429)
 //
 // The sum of the shares that are lent and not over is never more than the quota: a node that is cut off goes on with its share until

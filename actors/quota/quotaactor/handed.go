@@ -146,6 +146,9 @@ func (l *lender) inherit(ctx context.Context, o *cluster.Owner) {
 	default:
 		l.ledger = NewLedger(now, lendAfter)
 	}
+	if l.caps = newCapLedger(now + lendAfter); l.alone {
+		l.caps = newCapLedger(now)
+	}
 	l.owner, l.seq, l.handed = o, 0, false
 }
 

@@ -23,6 +23,8 @@ type Ask struct {
 	Leaves bool            `json:"leaves,omitempty"` // its process stops: nothing runs there, and it accepts nothing more
 	Holds  bool            `json:"holds,omitempty"`  // it accepts no more requests than Want.Held until it has the answer; a node of the version before does not say
 	Wants  map[string]Want `json:"wants,omitempty"`  // by account
+
+	Caps map[string]CapReport `json:"caps,omitempty"` // by tenant
 }
 
 // Want is what a node says of one account.
@@ -81,6 +83,8 @@ type Answer struct {
 	For    time.Duration    `json:"for"` // from when it was asked for
 	Shares map[string]Share `json:"shares,omitempty"`
 	Book   *Book            `json:"book,omitempty"` // where the node knows an older one
+
+	Ceilings map[string]Amount `json:"ceilings,omitempty"` // for CapReport.Used, by tenant
 }
 
 // Ledger is what is lent to whom. It is pure and belongs to one goroutine; times are of a clock that nobody sets.

@@ -10,6 +10,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/quota"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/usage"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -33,6 +34,7 @@ type lender struct {
 	mono     func() time.Duration
 	shards   int
 	counters func(ctx context.Context, shard int) (map[string]int64, error)
+	usage    *usage.Ledger
 	rounds   *rounds
 	failed   time.Duration // a count could not be made, last; of the round
 
@@ -42,11 +44,12 @@ type lender struct {
 	owner  *cluster.Owner // whose ledger it is
 	handed bool           // the next owner has it
 	ledger *Ledger
+	caps   *capLedger
 	seq    uint64
 }
 
-func newLender(r *cluster.Router, alone bool, mono func() time.Duration) *lender {
-	l := &lender{router: r, alone: alone, mono: mono, shards: r.Shards(), counters: r.Counters}
+func newLender(o Options) *lender {
+	l := &lender{router: o.Router, alone: o.Alone, mono: o.Mono, shards: o.Router.Shards(), counters: o.Router.Counters, usage: o.Usage}
 	l.rounds = newRounds(l.count)
 	return l
 }
@@ -78,6 +81,7 @@ func (l *lender) lend(ctx context.Context, o *cluster.Owner, q Ask) (a Answer, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin) // others wait for it
 	defer cancel()
+	used := l.countCaps(ctx, o, q)
 	tally, leave, err := l.rounds.join(ctx, q.counts())
 	if err != nil {
 		return a, err
@@ -103,6 +107,7 @@ func (l *lender) lend(ctx context.Context, o *cluster.Owner, q Ask) (a Answer, e
 	l.seq++
 	a = Answer{Seq: o.Epoch()<<32 | l.seq, For: leaseFor}
 	a.Shares = l.ledger.Grant(now, a.Seq, q, book.Terms, counted(book, tally), l.alive())
+	a.Ceilings = l.caps.grant(now, q, book, used, l.alive())
 	if book.Version != q.Knows || q.Has == 0 {
 		a.Book = &book
 	}
@@ -128,7 +133,12 @@ func (l *lender) spentHere(o *cluster.Owner) (map[string]Spent, error) {
 	if l.owner != o { // nobody has asked it yet
 		return nil, nil
 	}
-	return l.ledger.Spent(l.mono(), book.Terms), nil
+	all := l.ledger.Spent(l.mono(), book.Terms)
+	for tenant, s := range all {
+		s.Unpriced = l.caps.unpriced(l.mono(), tenant)
+		all[tenant] = s
+	}
+	return all, nil
 }
 
 func (l *lender) alive() map[string]string {

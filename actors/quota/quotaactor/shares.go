@@ -25,6 +25,8 @@ type Shares struct {
 	left  bool // see leave
 	have  map[account]*have
 	hands map[who]*hand // whether they are under a quota or not: one may come, go and change while they run
+
+	caps map[string]*capAccount // by tenant
 }
 
 // who is whose work something is.
@@ -81,7 +83,7 @@ const (
 
 // NewShares returns shares of a node that has heard of no quotas. mono is a clock that nobody sets.
 func NewShares(mono func() time.Duration) *Shares {
-	return &Shares{mono: mono, have: map[account]*have{}, hands: map[who]*hand{}}
+	return &Shares{mono: mono, have: map[account]*have{}, hands: map[who]*hand{}, caps: map[string]*capAccount{}}
 }
 
 func (s *Shares) account(a account) *have {
@@ -352,7 +354,7 @@ func (s *Shares) ask(node, boot string) Ask {
 	defer s.mu.Unlock()
 	now := s.mono()
 	s.asks++
-	q := Ask{Node: node, Boot: boot, N: s.asks, Has: s.seq, Holds: true, Wants: map[string]Want{}}
+	q := Ask{Node: node, Boot: boot, N: s.asks, Has: s.seq, Holds: true, Wants: map[string]Want{}, Caps: s.capReports(now)}
 	if s.known {
 		q.Knows = s.book.Version
 	}
@@ -404,6 +406,7 @@ func (s *Shares) heard(asked time.Duration, r Answer) {
 		s.book = *r.Book
 	}
 	s.known, s.seq, s.until = true, r.Seq, asked+r.For
+	s.heardCaps(r)
 	for a, h := range s.have {
 		h.sought = h.seeks
 		if h.share, h.lent, h.room, h.queue, h.bytes.left = (Share{}), false, 0, 0, 0; s.limits(a) == (quota.Limits{}) && h.admitted == 0 && h.bytes.admitted == 0 { // a share that is not named is none
@@ -429,6 +432,7 @@ func (s *Shares) none() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.known, s.book = true, Book{}
+	s.heardCaps(Answer{Book: &s.book})
 }
 
 // knows tells whether this node has heard of the quotas.

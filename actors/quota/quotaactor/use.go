@@ -13,6 +13,7 @@ type Spent struct {
 	Requests int              `json:"requests,omitempty"`
 	Minute   *quota.Minute    `json:"minute,omitempty"` // nil of a node of the version before
 	Classes  []quota.ClassUse `json:"classes,omitempty"`
+	Unpriced string           `json:"unpriced,omitempty"` // see capLedger.unpriced
 }
 
 // slot is how exactly the last minute is known.

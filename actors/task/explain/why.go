@@ -51,6 +51,13 @@ type Quota struct {
 	Running int    // tasks
 	May     int    // 0: no limit
 	Other   string // limits that are not counted here, as people read them; "" for none
+	Hold    Hold
+}
+
+// Hold says why a daily or monthly cap makes tasks wait. It is zero if no cap does.
+type Hold struct {
+	Text  string
+	Until time.Time // end of the period of a cap that is reached; zero if an engine lacks a price
 }
 
 // Waiting counts the tasks before one.
@@ -126,6 +133,13 @@ func (s *Scene) pending() Why {
 		return w
 	}
 	w := s.waiting()
+	if h := s.Quota.Hold; h.Text != "" && w.Code != ForModel && r.Lane().Endpoint != task.EndpointTool {
+		if !h.Until.IsZero() {
+			w = until(ForQuota, h.Until, "%s", sentence(h.Text))
+		} else if w.Code == ForTurn {
+			w = Why{Code: ForQuota, Text: sentence(h.Text)}
+		}
+	}
 	if a := s.Ahead; a.Known && w.Code != ForModel {
 		w.Ahead, w.More = &a.Count, a.More
 		w.Text += " " + a.text()

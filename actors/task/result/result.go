@@ -79,10 +79,8 @@ func Of(id string, r *task.Record, prompt bool) Result {
 		if !a.StartedAt.IsZero() {
 			v.RunSeconds = a.EndedAt.Sub(a.StartedAt).Seconds()
 		}
-		if m := a.Model; m != "" {
-			v.Model = m
-		}
 	}
+	v.Model = r.ResultModel()
 	return v
 }
 
@@ -104,7 +102,11 @@ type Usage struct {
 	PromptTokens     int     `json:"prompt_tokens"`
 	CompletionTokens int     `json:"completion_tokens"`
 	TotalTokens      int     `json:"total_tokens"`
-	Cost             float64 `json:"cost,omitempty" doc:"Cost of the answers, if their engines have a price."`
+	Cost             float64 `json:"cost,omitempty" doc:"Cost of all answers, including rejected ones, if their engines have a price in one currency."`
+	Currency         string  `json:"currency,omitempty" doc:"Currency of cost, if the price names one."`
+
+	// Costs is a pointer, so that a Usage can be compared with ==.
+	Costs *task.Costs `json:"costs,omitempty" doc:"Instead of cost, if the engines have prices in different currencies."`
 }
 
 // Response is what an engine answered to a request, as it answered it, in UTF-8.
@@ -149,8 +151,13 @@ func answersOf(r *task.Record) []string {
 
 // usageOf adds up the answers.
 func usageOf(r *task.Record) Usage {
-	n := r.Tokens()
-	return Usage{PromptTokens: n.Prompt, CompletionTokens: n.Output, TotalTokens: n.Prompt + n.Output, Cost: r.Cost()}
+	n, costs := r.Tokens(), r.Costs()
+	u := Usage{PromptTokens: n.Prompt, CompletionTokens: n.Output, TotalTokens: n.Prompt + n.Output,
+		Cost: costs.Single().Nanos.Float(), Currency: costs.Single().Currency}
+	if len(costs) > 1 {
+		u.Costs = new(costs)
+	}
+	return u
 }
 
 // asked is what a task was asked: its prompt, or its messages, its request or, where there is nothing else, its steps as JSON.

@@ -279,6 +279,14 @@ groups:
           summary: 'Old backups of {{ $labels.job }} are not deleted'
           description: 'The last scheduled backup of {{ $labels.job }} is complete, but an older one could not be deleted.'
           runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmbackupsnotdeleted
+      - alert: AutoglmTenantNearCap
+        expr: 'max by (job, tenant, cap) (autoglm_tenant_cap_used_ratio) >= 0.9'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Tenant {{ $labels.tenant }} is near its cap'
+          description: 'Tenant {{ $labels.tenant }} has used {{ $value | humanizePercentage }} of its cap {{ $labels.cap }}. At the cap, its tasks wait.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmtenantnearcap
       - alert: AutoglmBatchesStuck
         expr: 'sum by (job, status) (autoglm_bulk_batches{status=~"validating|finalizing"}) > 0'
         for: 2h

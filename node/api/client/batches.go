@@ -31,6 +31,8 @@ type Batch struct {
 	ExpiredAt    int64   `json:"expired_at"`
 	CancelledAt  int64   `json:"cancelled_at"`
 	Paused       bool    `json:"paused"`
+	Budget       string  `json:"budget"`  // "": none
+	Waiting      string  `json:"waiting"` // why it waits for its budget, or for a cap of its tenant
 	Counts       struct {
 		Total     int64 `json:"total"`
 		Completed int64 `json:"completed"`
@@ -89,6 +91,8 @@ type NewBatch struct {
 	CallbackURL string            `json:"callback_url,omitempty"`
 	Priority    *task.Priority    `json:"priority,omitempty"`
 	Table       *Table            `json:"table,omitempty"` // the input is a table; Endpoint and Window may be empty
+
+	Budget string `json:"budget,omitempty"` // like "2M tokens" or "12.50 USD"
 }
 
 // Table is what a batch asks about the rows of a table.
@@ -234,10 +238,16 @@ func (c *Client) SayBatch(ctx context.Context, id, verb string) (*Batch, error) 
 	return c.askBatch(ctx, "/v1/batches/"+url.PathEscape(id)+"/"+verb, 0, struct{}{}, "")
 }
 
+// SetBatchBudget replaces the budget of a batch with one like "2M tokens", "12.50 USD" or "none".
+func (c *Client) SetBatchBudget(ctx context.Context, id, budget string) (*Batch, error) {
+	return c.askBatch(ctx, "/v1/batches/"+url.PathEscape(id)+"/budget", 0, map[string]string{"budget": budget}, "")
+}
+
 // RetryBatch is what a retry may want otherwise than the batch that it repeats.
 type RetryBatch struct {
 	Window   string         `json:"completion_window,omitempty"`
 	Priority *task.Priority `json:"priority,omitempty"`
+	Budget   string         `json:"budget,omitempty"`
 }
 
 // RetryBatch makes a batch of the lines of another that did not complete, under an idempotency key.

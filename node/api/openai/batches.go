@@ -44,6 +44,7 @@ func (s *server) batchRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /v1/batches/{id}/pause", s.sayToBatch(batch.Pause{On: true}))
 	mux.HandleFunc("POST /v1/batches/{id}/resume", s.sayToBatch(batch.Pause{}))
 	mux.HandleFunc("POST /v1/batches/{id}/priority", s.prioritizeBatch)
+	mux.HandleFunc("POST /v1/batches/{id}/budget", s.budgetBatch)
 	mux.HandleFunc("POST /v1/batches/{id}/retry", s.retryBatch)
 	mux.HandleFunc("GET /v1/batches/{id}/content", s.batchContent)
 	mux.HandleFunc("GET /v1/files/{id}/table", s.previewTable)
@@ -61,6 +62,7 @@ type batchRequest struct {
 	Priority      *task.Priority    `json:"priority" required:"false" minimum:"0" maximum:"9" doc:"Priority of its lines: 0 runs first, 9 last; high is 2, normal 5, low 8."`
 	Table         *batch.Table      `json:"table" required:"false" doc:"Questions about the rows of the input file, which is a table. GET /v1/batches/{id}/content returns it with the answers."`
 	DeleteInput   *bool             `json:"auto_delete_input_file" required:"false" doc:"Delete the input file when all lines have completed, as Z.ai's API does."`
+	Budget        string            `json:"budget" required:"false" doc:"Tokens like 2M tokens, or money like 12.50 USD. When its lines have used this much, the batch waits for a higher budget."`
 }
 
 type expiresAfter struct {
@@ -74,7 +76,7 @@ func (q *batchRequest) header() (*batch.Header, error) {
 	}
 	h := &batch.Header{InputFile: q.InputFileID, Endpoint: batch.CanonicalEndpoint(q.Endpoint), Window: string(q.Window),
 		Metadata: q.Metadata, MixedModels: q.MixedModels, CallbackURL: q.CallbackURL, Priority: q.Priority, Table: q.Table,
-		DeleteInput: q.DeleteInput != nil && *q.DeleteInput}
+		DeleteInput: q.DeleteInput != nil && *q.DeleteInput, Budget: q.Budget}
 	for _, f := range []struct{ name, value string }{{"input_file_id", q.InputFileID}, {"endpoint", q.Endpoint}, {"completion_window", h.Window}} {
 		if f.value == "" && (q.Table == nil || f.name == "input_file_id") {
 			return nil, Invalid(f.name, "missing_required_parameter", "Missing required parameter: '%s'.", f.name)
@@ -125,6 +127,8 @@ type batchObject struct {
 	Table       *batch.Table   `json:"table,omitempty"`
 	TableNotes  []string       `json:"table_notes,omitempty" doc:"What was guessed about the table, and how to override it."`
 	Warnings    uint64         `json:"warnings,omitempty" doc:"Number of completed lines whose answer has a warning, for example because it was cut off."`
+	Budget      string         `json:"budget,omitempty"`
+	Waiting     string         `json:"waiting,omitempty" doc:"Why the batch waits for its budget, or for a cap of its tenant."`
 }
 
 type batchErrors struct {
@@ -155,7 +159,8 @@ type batchUsage struct {
 		Reasoning int64 `json:"reasoning_tokens"`
 	} `json:"output_tokens_details"`
 	TotalTokens int64   `json:"total_tokens"`
-	Cost        float64 `json:"cost,omitempty"`
+	Cost        float64 `json:"cost,omitempty" doc:"Missing if the engines have no price, or prices in different currencies."`
+	Currency    string  `json:"currency,omitempty"`
 }
 
 func batchOf(id string, s batch.State) batchObject {
@@ -186,6 +191,7 @@ func batchOf(id string, s batch.State) batchObject {
 	o.Counts.Total, o.Counts.Completed, o.Counts.Failed = s.Counts()
 	o.Usage.InputTokens, o.Usage.OutputTokens, o.Usage.TotalTokens = s.PromptTokens, s.OutputTokens, s.PromptTokens+s.OutputTokens
 	o.Usage.Cost, o.Warnings = s.Spent(), s.Incomplete+s.Warned
+	o.Usage.Currency, o.Budget, o.Waiting = s.Currency(), s.Budget, s.Waiting(id)
 	if len(s.Errors) > 0 {
 		o.Errors = &batchErrors{Object: "list"}
 		for _, p := range s.Errors {
@@ -257,7 +263,9 @@ func (s *server) answerBatch(w http.ResponseWriter, r *http.Request, id string, 
 		s.fail(w, r, err)
 		return
 	}
-	writeJSON(w, http.StatusOK, batchOf(id, st))
+	one := []batchObject{batchOf(id, st)}
+	s.explainCaps(r.Context(), one)
+	writeJSON(w, http.StatusOK, one[0])
 }
 
 func (s *server) getBatch(w http.ResponseWriter, r *http.Request) {
@@ -293,13 +301,14 @@ func (s *server) retryBatch(w http.ResponseWriter, r *http.Request) {
 	var q struct {
 		Window   string         `json:"completion_window"`
 		Priority *task.Priority `json:"priority"`
+		Budget   string         `json:"budget"`
 	}
 	id, err := newBatchID(r)
 	if err == nil {
 		err = s.batchMay(w, r, &q)
 	}
 	s.answerBatch(w, r, id, err, func() (batch.State, error) {
-		return s.Batches.Retry(r.Context(), id, r.PathValue("id"), batch.Again{Window: q.Window, Priority: q.Priority})
+		return s.Batches.Retry(r.Context(), id, r.PathValue("id"), batch.Again{Window: q.Window, Priority: q.Priority, Budget: q.Budget})
 	})
 }
 
@@ -323,6 +332,7 @@ func (s *server) listBatches(w http.ResponseWriter, r *http.Request) {
 	for i, x := range page {
 		list.Data[i] = batchOf(tenant.Bare(x.ID), x.State)
 	}
+	s.explainCaps(r.Context(), list.Data)
 	if n := len(page); n > 0 {
 		list.FirstID, list.LastID = &list.Data[0].ID, &list.Data[n-1].ID
 	}

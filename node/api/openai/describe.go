@@ -103,6 +103,7 @@ func (s scribe) batches() {
 	s.add("cancel-batch", "POST", "/v1/batches/{id}/cancel", "Cancel a batch", nil, one, named("batch"))
 	s.add("pause-batch", "POST", "/v1/batches/{id}/pause", "Pause a batch", nil, one, named("batch"))
 	s.add("resume-batch", "POST", "/v1/batches/{id}/resume", "Resume a paused batch", nil, one, named("batch"))
+	s.add("batch-budget", "POST", "/v1/batches/{id}/budget", "Change the budget of a batch", s.of(budgetRequest{}), one, named("batch"))
 	s.add("batch-priority", "POST", "/v1/batches/{id}/priority", "Set the priority of lines that are not tasks yet", s.of(priorityRequest{}), one, named("batch"))
 	file := map[string]*huma.MediaType{"application/octet-stream": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}
 	s.add("batch-content", "GET", "/v1/batches/{id}/content", "Get the table of a batch with the answers as columns, or the results of another batch as rows. While the batch runs, "+

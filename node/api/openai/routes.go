@@ -22,6 +22,8 @@ type Deps struct {
 	Files       Files // and uploads
 	Batches     Batches
 
+	Capped func(ctx context.Context) string // why caps make the caller's tasks wait; may be nil
+
 	Log     *slog.Logger
 	Limits  func() Limits // those in force
 	Started time.Time     // of the node
@@ -60,7 +62,8 @@ func Routes(mux *http.ServeMux, d Deps) {
 }
 
 // others are the paths below /v1 that are no part of OpenAI's API.
-var others = []string{"tasks", "results", "status", "cluster", "admin", "keys", "whoami", "audit", "sinks", "sources", "dead", "schedules", "quotas", "engines", "find", "stats", "config"}
+var others = []string{"tasks", "results", "status", "cluster", "admin", "keys", "whoami", "audit", "sinks", "sources",
+	"dead", "schedules", "quotas", "engines", "find", "stats", "config", "usage"}
 
 // Owns tells whether a path is one of OpenAI's API, also one that is not served here: its clients know only its errors.
 func Owns(path string) bool {

@@ -22,7 +22,7 @@ type EngineSpec struct {
 	Slots       int               `json:"slots,omitempty" doc:"Parallel requests for each process; 0: model.slots, or as the node plans."`
 	Ctx         int               `json:"ctx,omitempty" doc:"Context size in tokens, for prompt and answer; 0: model.ctx, or as the node plans."`
 	Limits      *EngineLimits     `json:"limits,omitempty" doc:"Resource limits of each process."`
-	Cost        *EngineCost       `json:"cost,omitempty" doc:"Price of a million tokens, in any currency."`
+	Cost        *EngineCost       `json:"cost,omitempty" doc:"Price of a million tokens."`
 	Concurrency int               `json:"concurrency,omitempty" doc:"Maximum number of parallel requests; 0: the slots of all processes, or 16 for a URL."`
 	Prefetch    int               `json:"prefetch,omitempty"`
 	APIKeyEnv   string            `json:"api_key_env,omitempty" maxLength:"128" doc:"Environment variable of the node with the API key for the URL. Its name must start with ENGINE_."`
@@ -51,6 +51,8 @@ type EngineSettings struct{}
 type EngineCost struct {
 	Input  float64 `json:"input,omitempty" minimum:"0" doc:"Price for prompts."`
 	Output float64 `json:"output,omitempty" minimum:"0" doc:"Price for answers."`
+
+	Currency string `json:"currency,omitempty" maxLength:"3" doc:"Currency of the prices, as three capital letters like USD. Caps and budgets in money need it."`
 }
 
 // EngineLimits bounds one process; what is left out is not bounded.

@@ -28,4 +28,7 @@ type QuotaUse struct {
 
 	LastMinute *quota.Minute    `json:"last_minute,omitempty" doc:"Accepted tasks and used tokens of the last minute. Missing while a node of an older version manages the quotas."`
 	Classes    []quota.ClassUse `json:"classes,omitempty" doc:"Usage of the limits of the quota's classes."`
+
+	Caps   []quota.CapUse `json:"caps,omitempty" doc:"Usage of the daily and monthly caps."`
+	Capped string         `json:"capped,omitempty" doc:"Why the caps make tasks wait. Missing if they do not."`
 }

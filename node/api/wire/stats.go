@@ -13,6 +13,7 @@ type Stats struct {
 	InputTokens  []int              `json:"input_tokens" nullable:"false" doc:"Tokens of the tasks that ended."`
 	OutputTokens []int              `json:"output_tokens" nullable:"false"`
 	Cost         []float64          `json:"cost" nullable:"false"`
+	Currency     string             `json:"currency,omitempty" doc:"Currency of cost. With the value several, cost is 0: use /v1/usage."`
 	Failures     map[string]int     `json:"failures" nullable:"false" doc:"Number of failed tasks in the whole period, by kind of error."`
 	Phases       map[string]Latency `json:"phases" nullable:"false" doc:"queue: from the earliest start time to the first attempt. run: answers of engines. total: from submission to the end."`
 	Missing      []string           `json:"missing_nodes" nullable:"false" doc:"Nodes that did not respond, whose tasks are not included."`

@@ -16,6 +16,7 @@ type Status struct {
 	AllTasks    map[string]int64 `json:"all_tasks,omitempty" doc:"Number of tasks of all tenants by state. Present together with tenants."`
 	Tenants     []TenantLoad     `json:"tenants,omitempty" doc:"Numbers for each tenant, busiest first, at most 1000. Only for the operator without a tenant parameter, if several tenants have had tasks."`
 	Partial     bool             `json:"partial,omitempty" doc:"Some shards did not answer: the numbers do not include their tasks."`
+	Capped      []string         `json:"capped,omitempty" doc:"Why daily or monthly caps make tasks wait, one text for each tenant."`
 	Queues      []Queue          `json:"queues" nullable:"false" doc:"Waiting tasks by model."`
 	Engines     []Engine         `json:"engines" nullable:"false" doc:"Engines of the node. Keys without access to /v1/engines see only the name and health of each model."`
 	Disk        Disk             `json:"disk"`

@@ -75,6 +75,7 @@ type Count struct {
 	PromptTokens int
 	OutputTokens int
 	Cost         float64
+	Currency     string
 	Seconds      float64 // that engines worked
 
 	Format string // of the table
@@ -317,7 +318,7 @@ func (j *Job) take(r *wire.Result, c *Count) error {
 	if r.Usage != nil {
 		c.PromptTokens += r.Usage.PromptTokens
 		c.OutputTokens += r.Usage.CompletionTokens
-		c.Cost += r.Usage.Cost
+		c.addCost(r.Usage)
 	}
 	c.Seconds += r.RunSeconds
 	if r.State != task.Completed {

@@ -95,6 +95,7 @@ class Run:
         cursor, pause, late = "", LOOK_MIN, 0.0
         while True:
             batch = self._nodes.call("GET", path)  # first: all that has ended by now is in the results
+            self._shown.waiting(batch.get("waiting", ""))
             before = cursor
             cursor = self._take(batch["id"], cursor, left)
             self._show()

@@ -23,6 +23,14 @@ class Progress:
         self._began = time.monotonic()
         self._next = 0.0
         self._width = 0
+        self._reason = ""
+
+    def waiting(self, reason: str) -> None:
+        """Prints why the batch waits, once for each reason."""
+        if self._out is not None and reason and reason != self._reason:
+            self._out.write("\r" + f"waiting: {reason}".ljust(self._width) + "\n")
+            self._out.flush()
+        self._reason = reason
 
     def show(self, answered: int, failed: int, total: int, last: bool = False) -> None:
         now = time.monotonic()

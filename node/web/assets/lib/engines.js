@@ -2,7 +2,15 @@
 
 import { filled } from './values.js';
 
-/** @typedef {{ path?: string, preset?: string, command?: string[], url?: string, models?: string[], aliases?: string[], gpu?: string, workers?: number, slots?: number, ctx?: number, concurrency?: number, api_key_env?: string, temperature?: string, limits?: Record<string, string | number>, cost?: { input?: number, output?: number } }} Spec */
+/**
+ * @typedef {{
+ *   path?: string, preset?: string, command?: string[], url?: string, models?: string[],
+ *   aliases?: string[], gpu?: string, workers?: number, slots?: number, ctx?: number,
+ *   concurrency?: number, api_key_env?: string, temperature?: string,
+ *   limits?: Record<string, string | number>,
+ *   cost?: { input?: number, output?: number, currency?: string },
+ * }} Spec
+ */
 /** @typedef {{ name: string, models: string[], endpoints: string[], healthy: boolean, reason?: string, limit: number, in_flight: number, claimed_ahead: number, paused_until?: string, restarts: number, answered: number, failed: number, mean_seconds: number, limits?: string, circuit?: string, refuses?: boolean }} Process */
 /** @typedef {{ answered: number, failed: number, mean_seconds: number }} Tally */
 /** @typedef {{ node: string, name: string, source: string, state: string, reason?: string, version: number, spec: Spec, models: string[], default?: boolean, engines: Process[], in_flight: number, tokens_per_second: number, canary?: { version: number, percent: number, spec: Spec, since: string, engines: Process[], beside?: Tally }, former?: { version: number, spec: Spec, loaded: boolean, until?: string }, change?: { what: string, state: string, error?: string, at: string, ended?: string, lost?: string[] } }} Engine one engine of one node */
@@ -21,6 +29,7 @@ export function specOf(v) {
   for (const name of ['slots', 'ctx', 'concurrency']) if (v[name]) spec[name] = Number(v[name]);
   if (v.default) spec.default = v.default === 'yes';
   if (v.input || v.output) spec.cost = { input: Number(v.input ?? 0), output: Number(v.output ?? 0) };
+  if (v.currency?.trim()) spec.cost = Object.assign(spec.cost ?? {}, { currency: v.currency.trim().toUpperCase() });
   return spec;
 }
 

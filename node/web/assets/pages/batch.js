@@ -105,6 +105,7 @@ export class BatchView extends HTMLElement {
         && `${rate < 1 ? `${compact(rate * 60)} rows/min` : `${compact(rate)} rows/s`}, about ${duration((c.total - done) / rate)} left`],
       ['Tokens', u.input_tokens > 0 && `${count(u.input_tokens)} in, ${count(u.output_tokens)} out${!ended(b) && done ? `; about ${compact((u.input_tokens + u.output_tokens) * (c.total / done))} at the end` : ''}`],
       ['Cost', (u.cost ?? 0) > 0 && `${cost(u.cost ?? 0)}${!ended(b) && done ? `; about ${cost((u.cost ?? 0) * (c.total / done))} at the end` : ''}`],
+      ['Budget', b.budget], ['Waiting', b.waiting],
       ['Created', when(b.created_at)], ['Ended', b.completed_at && when(b.completed_at)], ['Ends at the latest', !ended(b) && b.expires_at && when(b.expires_at)],
       ['Id', [b.id, copyButton(b.id, 'Copy the id')]], ['Retry of', b.retry_of && h('a', { href: to('batches', b.retry_of) }, b.retry_of)],
     ];

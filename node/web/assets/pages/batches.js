@@ -21,7 +21,7 @@ import { NewBatch } from './new-batch.js';
  *   usage: { input_tokens: number, output_tokens: number, cost?: number },
  *   metadata?: Record<string, string> | null,
  *   errors?: { data: { message: string, line?: number | null }[] } | null, retry_of?: string,
- *   priority?: number, warnings?: number, table?: object,
+ *   priority?: number, warnings?: number, table?: object, budget?: string, waiting?: string,
  * }} Batch
  */
 

@@ -33,6 +33,7 @@ const more = [
   { name: 'concurrency', label: 'Maximum parallel requests', type: 'number' },
   { name: 'input', label: 'Price of a million input tokens', type: 'number' },
   { name: 'output', label: 'Price of a million output tokens', type: 'number' },
+  { name: 'currency', label: 'Currency of the prices', placeholder: 'USD' },
 ];
 
 const options = () => h('details', {}, h('summary', {}, 'More settings'), h('div', { class: 'pairs' }, more.map(field)));

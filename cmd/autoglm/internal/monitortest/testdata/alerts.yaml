@@ -260,6 +260,12 @@ AutoglmBackupsNotDeleted:
   quiet:
     'autoglm_backup_failed{job="autoglm",instance="a"}': 1x600
     'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 60+60x600
+AutoglmTenantNearCap:
+  at: 30m
+  fires:
+    'autoglm_tenant_cap_used_ratio{job="autoglm",instance="a",tenant="acme",cap="cost_per_month"}': 0.95x600
+  quiet:
+    'autoglm_tenant_cap_used_ratio{job="autoglm",instance="a",tenant="acme",cap="cost_per_month"}': 0.5x600
 AutoglmBatchesStuck:
   at: 150m
   fires:
