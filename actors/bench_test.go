@@ -21,6 +21,8 @@ func BenchmarkDrain(b *testing.B) {
 	store, err := persistence.Open(persistence.Options{Dir: b.TempDir()})
 	require.NoError(b, err)
 	sys := start(b, store, actors.Engine{Engine: engine.NewEcho(engine.EchoOptions{}), Concurrency: 1024, Prefetch: 1024})
+	sys.Usage.Start()
+	defer sys.Usage.Stop()
 	b.ResetTimer()
 	began := time.Now()
 	const bulk = 1000

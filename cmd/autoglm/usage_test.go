@@ -170,14 +170,14 @@ func TestUsageAndCapsSurviveAKilledNode(t *testing.T) {
 func TestATableContinuesWithAHigherBudget(t *testing.T) {
 	x := newTables(t)
 	in := x.file("in.csv", "Name\na\nb\nc\nd\ne\nf\n")
-	_, _, err := x.run(t.Context(), in, "--ask", "q={Name}", "--budget", "5")
+	_, _, err := x.run(t.Context(), "", in, "--ask", "q={Name}", "--budget", "5")
 	require.ErrorContains(t, err, "--budget")
 
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	ended := make(chan error, 1)
 	go func() {
-		_, _, err := x.run(ctx, in, "--ask", "q={Name}", "--budget", "1 token")
+		_, _, err := x.run(ctx, "", in, "--ask", "q={Name}", "--budget", "1 token")
 		ended <- err
 	}()
 	c, err := client.New("http://" + x.node.HTTPAddr())
