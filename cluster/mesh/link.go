@@ -40,6 +40,7 @@ type links struct {
 	log     *slog.Logger
 
 	unproven *connlimit.Table // These connections of the listener are in their TLS handshake.
+	counted  sync.Map         // It maps an accepted net.Conn to its entry in unproven.
 
 	stopping func(node string) bool // see Options.Stopping
 
@@ -253,13 +254,11 @@ func (c *creds) ClientHandshake(ctx context.Context, node string, raw net.Conn) 
 	return conn, info, err
 }
 
-// ServerHandshake bounds how many strangers may be half way in.
+// ServerHandshake ends the time in which a connection counts as unproven.
 func (c *creds) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	counted := c.links.unproven.Add(raw)
-	if counted == nil {
-		return nil, nil, fault.New(fault.Overloaded, "mesh.accept", raw.RemoteAddr().String(), "too many TLS handshakes")
+	if counted, ok := c.links.counted.LoadAndDelete(raw); ok {
+		defer counted.(*connlimit.Conn).Remove()
 	}
-	defer counted.Remove()
 	return credentials.NewTLS(c.links.id.Server()).ServerHandshake(raw)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/eventstream"
 	"github.com/asynkron/protoactor-go/remote"
+	"google.golang.org/grpc"
 
 	"github.com/open-autoglm/autoglm/cluster/pki"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -24,7 +25,6 @@ const (
 	bytesMax    = 256 << 20 // of bodies asked with, and again of bodies served
 	noticesMax  = 1024      // notices and refusals that wait to be sent, at once
 	noticeAge   = 5 * time.Second
-	startTries  = 20 // for a free port, when any will do
 	sweepEvery  = 10 * time.Second
 	writerQueue = 1024 // letters; protoactor's ring at its start, it grows
 )
@@ -93,10 +93,12 @@ type Mesh struct {
 	partialMu sync.Mutex
 	partial   *partial
 
-	system *actor.ActorSystem
-	remote *remote.Remote
-	events *eventstream.Subscription
-	addr   string
+	system   *actor.ActorSystem
+	remote   *remote.Remote
+	server   *grpc.Server
+	listener net.Listener
+	events   *eventstream.Subscription
+	addr     string
 
 	// posting is held for reading while a letter is given to protoactor, and for writing to end calls whose writer is
 	// gone, so that no call slips between: it is failed, or has a new writer.
@@ -225,28 +227,23 @@ func (m *Mesh) Start() error {
 	return nil
 }
 
-// listen starts protoactor's remote. It can neither report a failure nor tell its port, so both are found out before; when
-// any port will do and the one found is lost meanwhile, another is.
+// listen opens the port, and starts protoactor's remote behind it.
 func (m *Mesh) listen(host string, port int) error {
-	for try := 1; ; try++ {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-		if err != nil {
-			return fault.New(fault.Unavailable, "mesh.start", m.opts.Listen, "%w", err).WithRemedy("use an address of this machine and a free port")
-		}
-		m.addr = l.Addr().String()
-		got := l.Addr().(*net.TCPAddr).Port
-		l.Close()
-		err = m.startRemote(host, got)
-		if err == nil {
-			return nil
-		}
-		if port != 0 || try == startTries {
-			return fault.New(fault.Unavailable, "mesh.start", m.opts.Listen, "%w", err)
-		}
+	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+	if err != nil {
+		return fault.New(fault.Unavailable, "mesh.start", m.opts.Listen, "%w", err).WithRemedy("use an address of this machine and a free port")
 	}
+	if err := m.startRemote(host); err != nil {
+		_ = l.Close()
+		return fault.New(fault.Unavailable, "mesh.start", m.opts.Listen, "%w", err)
+	}
+	m.addr = l.Addr().String()
+	m.acceptOn(l)
+	return nil
 }
 
-func (m *Mesh) startRemote(host string, port int) (err error) {
+// startRemote starts remote on a free port, which acceptOn closes again.
+func (m *Mesh) startRemote(host string) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%v", r)
@@ -255,9 +252,9 @@ func (m *Mesh) startRemote(host string, port int) (err error) {
 	if ip := net.ParseIP(host); ip != nil && ip.To4() == nil {
 		host = "[" + host + "]" // remote joins with a colon
 	}
-	m.remote = remote.NewRemote(m.system, remote.Configure(host, port,
+	m.remote = remote.NewRemote(m.system, remote.Configure(host, 0,
 		remote.WithAdvertisedHost(m.self),
-		remote.WithServerOptions(append(m.links.serverOptions(), m.guard.options()...)...),
+		remote.WithServerOptions(m.serverOptions()...),
 		remote.WithDialOptions(m.links.dialOptions()...),
 		remote.WithEndpointWriterBatchSize(batchMax),
 		remote.WithEndpointWriterQueueSize(writerQueue),
@@ -281,6 +278,8 @@ func (m *Mesh) Stop() {
 			return
 		}
 		m.remote.Shutdown(false) // not gracefully: that way may send on a closed channel
+		m.server.Stop()
+		_ = m.listener.Close() // The server has closed it, unless it had not begun to accept.
 		m.links.cut("", errStopped)
 		root := m.system.Root
 		for _, id := range []string{"EndpointSupervisor", "activator", gateID} {
