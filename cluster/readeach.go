@@ -10,13 +10,13 @@ import (
 
 // ShardReader reads the journals of one shard together; *Router is one.
 type ShardReader interface {
-	ReadAll(ctx context.Context, shard int, keys []persistence.Key) ([]persistence.Log, error)
+	ReadUpTo(ctx context.Context, shard int, keys []persistence.Key, size int) ([]persistence.Log, error)
 	ShardOf(key persistence.Key) int
 }
 
-// ReadEach reads journals as ReadAll does, in all shards at once. It calls f with the position of
-// each key and its journal, from one goroutine for each shard.
-func ReadEach(ctx context.Context, r ShardReader, keys []persistence.Key, f func(i int, log persistence.Log) error) error {
+// ReadEach reads journals as ReadUpTo does, in all shards at once and about size bytes at a time.
+// It calls f with the position of each key and its journal, from one goroutine for each shard.
+func ReadEach(ctx context.Context, r ShardReader, keys []persistence.Key, size int, f func(i int, log persistence.Log) error) error {
 	byShard := map[int][]int{}
 	for i, key := range keys {
 		shard := r.ShardOf(key)
@@ -28,7 +28,7 @@ func ReadEach(ctx context.Context, r ShardReader, keys []persistence.Key, f func
 			some[n] = keys[i]
 		}
 		for len(some) > 0 {
-			logs, err := r.ReadAll(ctx, shard, some)
+			logs, err := r.ReadUpTo(ctx, shard, some, size/len(byShard))
 			if err != nil {
 				return err
 			}

@@ -24,7 +24,9 @@ import (
 	"github.com/open-autoglm/autoglm/actors"
 	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/admin/backup"
 	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/admin/session"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/engine"
@@ -92,6 +94,7 @@ type Node struct {
 	feeds     *feedactor.Feeds // sources
 	schedules *scheduleactor.Schedules
 	sweeper   *retention.Sweeper
+	backups   *backups
 	revisions *settings.Settings // of the settings that change at run time
 	sys       *actors.System
 	svc       *service
@@ -218,7 +221,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.waitsFor("the data directory to open")
 	s := n.cfg.Store
 	store := persistence.Options{
-		Dir: n.cfg.DataDir, Shards: n.cfg.Shards, DiskReserve: uint64(n.settings().DiskReserve), InFlightCount: s.InFlightCount,
+		Dir: n.cfg.DataDir, Shards: n.cfg.Shards, DiskReserve: uint64(n.cfg.DiskReserve), InFlightCount: s.InFlightCount,
+		ChangedReserve: uint64(n.settings().DiskReserve), EssentialKinds: essentialKinds,
 		InFlightBytes: int(s.InFlightBytes), MemTableBytes: int(s.MemTable), BlockCache: int(s.BlockCache), OpenTimeout: s.OpenTimeout, EncryptionKey: badgerKey, Logger: n.log,
 		Compacting: raiseThreads,
 	}
@@ -238,6 +242,10 @@ func (n *Node) Start(ctx context.Context) (err error) {
 			n.store, err = n.member.OpenStore(ctx, store)
 		}
 	}
+	if err != nil {
+		return err
+	}
+	accessUnknown, err := n.checkAccessRecord()
 	if err != nil {
 		return err
 	}
@@ -281,7 +289,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		return err
 	}
 	opt := actors.Options{
-		Node: id, Self: id, Store: n.store, Engines: append(engines, tools...), Policy: n.policy(n.settings()), Kinds: append(append(n.janitor.Kinds(), apikey.Kind(), audit.Kind()), n.kinds...),
+		Node: id, Self: id, Store: n.store, Engines: append(engines, tools...), Policy: n.policy(n.settings()),
+		Kinds:     append(append(n.janitor.Kinds(), apikey.Kind(), audit.Kind(), session.Kind()), n.kinds...),
 		Window:    n.settings().Batch.Window(),
 		Rules:     rulesOf(n.settings()),
 		Fair:      policy,
@@ -307,10 +316,14 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.openFeeds()
 	n.openSchedules()
 	n.openRetention()
+	if err := n.openBackups(); err != nil {
+		return err
+	}
 	n.openRevisions(saved)
 	n.toolHost.Provide(n.svc, n.files, n.batches, n.fetcher, n.sys)
-	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper}
-	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind()); err != nil {
+	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper, n.backups, n.sys.Usage}
+	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind(),
+		backup.Kind()); err != nil {
 		return err
 	}
 	n.applying.Lock()
@@ -320,6 +333,9 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		err = n.member.Joined(n.sys)
 	} else {
 		err = n.shardsOpen(ctx)
+	}
+	if err == nil && accessUnknown {
+		err = n.inferAccess(ctx)
 	}
 	if err != nil {
 		return err
@@ -331,6 +347,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		s.Start()
 	}
 	n.reg.MustRegister(newCollector(n.svc), NewWorkMetrics(n), newTenantCollector(n), newCertificateCollector(n), newSettingsCollector(n.revisions))
+	n.reg.MustRegister(newCapCollector(n.svc))
 	if err := n.Err(); err != nil {
 		return err
 	}
@@ -408,9 +425,14 @@ func (n *Node) open() error {
 	n.applying.Lock()
 	defer n.applying.Unlock()
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
-		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files}, Batches: tenantBatches{n.batches}}),
-		api.WithNodes(n.nodes),
-		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table), api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules), api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc.Tally, n.sys.Quota.Spent, n.sys.Quota}), api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
+		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files},
+			Batches: tenantBatches{n.batches}, Capped: n.svc.ownHold}),
+		api.WithNodes(n.nodes), api.WithBackups(n.backups),
+		api.WithUsage(api.Usage{Report: n.sys.Usage.Report, Now: n.now}),
+		api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc}),
+		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table),
+		api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules),
+		api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/admin/session"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
+	"github.com/open-autoglm/autoglm/cluster"
+	"github.com/open-autoglm/autoglm/cluster/coordinator"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/node/member"
@@ -16,6 +20,10 @@ const (
 	revisionFile = "settings.json" // in the data directory: the newest revision that this node has applied
 	viewWithin   = 2 * time.Second // for GET /v1/config: then it shows what this node knows
 )
+
+// essentialKinds are the journals that a node may have to create before it can take back a change
+// of disk_reserve.
+var essentialKinds = []string{settings.KindName, audit.KindName, session.KindName, coordinator.Key.Kind, cluster.EncryptionKind}
 
 // WithSettingsSource has a configuration centre decide the settings that change while the cluster runs. All nodes need the same one.
 func WithSettingsSource(s settings.Source) Option { return func(n *Node) { n.settingsSource = s } }
@@ -42,7 +50,7 @@ func (n *Node) openRevisions(saved settings.Revision) {
 			return member.VersionGate(n.svc.members(), member.LevelSettings, "a change of settings at run time")
 		},
 		URLs: func() []string { return n.settings().Webhook.URLs }, Post: n.poster.Post, Next: n.callAgain,
-		Now: n.now, Log: n.log,
+		Audit: audit.New(n.sys.Router), Now: n.now, Log: n.log,
 	})
 }
 

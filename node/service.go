@@ -68,8 +68,8 @@ func (s *service) Status(ctx context.Context) api.Status {
 		return named
 	}
 	st.Tasks = byName(own)
-	if forOperator(ctx) { // what all wait for is the operator's to see
-		if whose == tenant.Default {
+	if seesCluster(ctx) {
+		if whose == tenant.Default && forOperator(ctx) { // Only the operator sees the tasks of all tenants.
 			if len(tally.Tenants) > 0 {
 				st.All, st.Tenants = byName(tally.ByState), s.tenantLoads(ctx, &tally)
 			}
@@ -87,6 +87,9 @@ func (s *service) Status(ctx context.Context) api.Status {
 		}
 		return a.Priority - b.Priority
 	})
+	for _, h := range s.holds(ctx, whose, forOperator(ctx) && whose == tenant.Default) {
+		st.Capped = append(st.Capped, h.Text)
+	}
 	st.Engines = s.engines()
 	return st
 }
@@ -154,7 +157,7 @@ func (s *service) tally() (t taskactor.Tally, owned int, err error) {
 	return t, owned, err
 }
 
-// Backup copies the store.
+// Backup copies this node's replicas; backups.Write copies the cluster.
 func (s *service) Backup(ctx context.Context, dir string) error { return s.store.Backup(ctx, dir) }
 
 // enginesOf asks other nodes what their engines serve.
@@ -199,7 +202,7 @@ func (n *Node) showCluster() {
 	n.sys.Router.HandleNode(opHistory, s.serveHistory)
 	n.sys.Router.HandleNode(engines.Op, n.table.Serve)
 	s.asks.Store(true)
-	n.member.Answer(func(ctx context.Context) {
+	n.member.Answer(&s.overview, func(ctx context.Context) {
 		s.caught.Wait(ctx, &s.overview, s.id, func() bool { return s.store.Space().Refusing }, n.log)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/ristretto/v2/z"
@@ -36,6 +37,12 @@ type store struct {
 	placing  sync.Mutex      // held while replicas come and go; owns dir.identity after Open
 	changing []chan struct{} // by shard: one Change at a time
 
+	gate      writeGate
+	pauseMax  time.Duration // the constant, except in tests
+	pinning   sync.Mutex    // held while a backup that this node writes pins its shards
+	sessions  backupSessions
+	aroundPin func(shard int) (after func()) // tests: called before a backup pins a shard
+
 	once sync.Once
 	err  error // of Close
 }
@@ -53,7 +60,7 @@ func Open(o Options) (Store, error) {
 		}
 		return nil, err
 	}
-	s := &store{opts: o}
+	s := &store{opts: o, pauseMax: pauseMax, sessions: backupSessions{byID: map[string]*backupSession{}}}
 	if err := s.open(); err != nil {
 		s.Close()
 		return nil, err
@@ -65,7 +72,8 @@ func (s *store) open() (err error) {
 	if s.dir, err = openDataDir(s.opts); err != nil {
 		return err
 	}
-	if s.reserve, err = newReserve(s.dir.path, s.opts.DiskReserve, s.opts.Logger, s.opts.Now); err != nil {
+	s.gate.queueMax = s.opts.InFlightCount * s.dir.Shards
+	if s.reserve, err = newReserve(s.dir.path, &s.opts); err != nil {
 		return dirFault(s.dir.path, err)
 	}
 	log, lost, err := s.verify()
@@ -200,13 +208,14 @@ func (s *store) Space() Space {
 
 var _ ReserveSetter = (*store)(nil)
 
-// SetDiskReserve replaces Options.DiskReserve.
+// SetDiskReserve is part of ReserveSetter.
 func (s *store) SetDiskReserve(bytes uint64) { s.reserve.set(bytes) }
 
 // Close stops everything in the order of the flow, so that each part finds the next one
 // alive: groups, answers, committer, Badger, lock.
 func (s *store) Close() error {
 	s.once.Do(func() {
+		s.sessions.close()
 		if s.keeper != nil {
 			s.keeper.close()
 		}

@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,9 @@ type shard struct {
 	reserve *reserve
 	flight  *atomic.Int64 // bytes of Appends in flight, of all shards
 	limits  Options
+	gate    *writeGate // of all shards
+
+	acquired atomic.Uint64 // the newest epoch that Acquire returned; 0: none
 
 	waiting chan waiting // Appends in flight, in the order of their proposal
 	wg      sync.WaitGroup
@@ -43,7 +47,7 @@ type waiting struct {
 
 func newShard(n int, sm *stateMachine, s *store) *shard {
 	h := &shard{n: n, sm: sm, db: s.db, groups: s.groups, leads: s.leads, reserve: s.reserve, flight: &s.flight, limits: s.opts,
-		waiting: make(chan waiting, s.opts.InFlightCount)}
+		gate: &s.gate, waiting: make(chan waiting, s.opts.InFlightCount)}
 	h.wg.Go(h.answer)
 	return h
 }
@@ -75,6 +79,7 @@ func (h *shard) Acquire(ctx context.Context) (uint64, error) {
 		r, err := h.acquire(ctx, expect)
 		switch {
 		case err == nil && r&0xff == didAcquire:
+			h.acquired.Store(r >> 8)
 			return r >> 8, nil
 		case err == nil:
 			expect = r >> 8
@@ -185,8 +190,22 @@ func (h *shard) barrier(ctx context.Context) (again bool, err error) {
 }
 
 // Append checks, encodes and proposes on the caller's goroutine, which never waits; the
-// shard's own goroutine answers.
+// shard's own goroutine answers. While a backup pauses writes, the gate proposes later.
 func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done func([]Outcome, error)) {
+	if h.gate.closed.Load() {
+		queued, err := h.gate.delay(func() { h.propose(epoch, writes, timeout, done) })
+		if err != nil {
+			done(nil, err)
+		}
+		if queued || err != nil {
+			return
+		}
+	}
+	h.propose(epoch, writes, timeout, done)
+}
+
+// propose is Append behind the gate.
+func (h *shard) propose(epoch uint64, writes []Write, timeout time.Duration, done func([]Outcome, error)) {
 	if err := CheckAppend(writes); err != nil {
 		done(nil, err)
 		return
@@ -209,7 +228,7 @@ func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done
 		w := &writes[i]
 		if err := w.Check(); err != nil {
 			leave(i, err)
-		} else if w.After == 0 {
+		} else if h.needsReserve(w) {
 			creates += w.Size()
 		} else {
 			updates += w.Size()
@@ -222,7 +241,7 @@ func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done
 	}
 	if refused != nil {
 		for i := range writes {
-			if writes[i].After == 0 && (checks == nil || checks[i] == nil) {
+			if h.needsReserve(&writes[i]) && (checks == nil || checks[i] == nil) {
 				leave(i, refused)
 			}
 		}
@@ -243,6 +262,11 @@ func (h *shard) Append(epoch uint64, writes []Write, timeout time.Duration, done
 	if err != nil {
 		done(nil, err)
 	}
+}
+
+// needsReserve reports whether a write is refused as soon as the disk reserve is reached.
+func (h *shard) needsReserve(w *Write) bool {
+	return w.After == 0 && !slices.Contains(h.limits.EssentialKinds, w.Key.Kind)
 }
 
 // send proposes b and queues w for its answer.

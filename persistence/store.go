@@ -36,8 +36,8 @@ type Store interface {
 	// Space reports the disk reserve.
 	Space() Space
 
-	// Backup writes a consistent copy of every shard, each at one applied index, to dir (a
-	// new folder) while the node goes on working.
+	// Backup copies this node's replicas of all shards to dir, a new folder, while the node works.
+	// The copy of a single node is of one moment. In a cluster that needs ClusterBackuper.
 	Backup(ctx context.Context, dir string) error
 
 	// Node returns the id of this node: a UUID, made with the data directory. A wiped node is a new one.
@@ -77,6 +77,7 @@ type Store interface {
 
 // ReserveSetter is a Store whose disk reserve can change while it runs. The Store of Open is one.
 type ReserveSetter interface {
-	// SetDiskReserve replaces Options.DiskReserve.
+	// SetDiskReserve replaces the free space below which no journal is created. A value above
+	// Options.DiskReserve stops no other write, so that the change can always be taken back.
 	SetDiskReserve(bytes uint64)
 }

@@ -79,6 +79,9 @@ func (h *Header) Validate() (err error) {
 			return err
 		}
 	}
+	if h.Budget, err = budgetText(h.Budget); err != nil {
+		return err
+	}
 	h.Within, err = ParseWindow(h.Window)
 	return err
 }
@@ -94,6 +97,11 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 	own := *h
 	if h.Table != nil {
 		if err := b.o.admitTable(h); err != nil {
+			return State{}, err
+		}
+	}
+	if h.Budget != "" && b.o.Budgets != nil {
+		if err := b.o.Budgets(); err != nil {
 			return State{}, err
 		}
 	}
@@ -181,10 +189,15 @@ func (b *Batches) List(ctx context.Context, after string, limit int) (page []Ite
 	return page, more, nil
 }
 
-// Say sends a batch Cancel, Pause or Prioritize.
+// Say sends a batch Cancel, Pause, Prioritize or SetBudget.
 func (b *Batches) Say(ctx context.Context, id string, msg any) (State, error) {
 	if id == "" || len(id) > persistence.KeyMax {
 		return State{}, noSuch(id)
+	}
+	if _, budget := msg.(SetBudget); budget && b.o.Budgets != nil {
+		if err := b.o.Budgets(); err != nil {
+			return State{}, err
+		}
 	}
 	return entity.Answer[State](b.o.Router.Ask(ctx, Key(id), msg))
 }
@@ -220,11 +233,13 @@ func (o *Options) reader(ctx context.Context, file, except string) (string, erro
 type Again struct {
 	Window   string
 	Priority *task.Priority
+	Budget   string
 }
 
 // apply changes the header of a retry, and validates it.
 func (a Again) apply(h *Header) error {
 	h.Window, h.Priority = cmp.Or(a.Window, h.Window), cmp.Or(a.Priority, h.Priority)
+	h.Budget = cmp.Or(a.Budget, h.Budget)
 	return h.Validate()
 }
 
@@ -268,7 +283,7 @@ func (b *Batches) retryLines(ctx context.Context, id, of string, again Again) (S
 		return State{}, err
 	}
 	h := *old.Header
-	h.RetryOf = of
+	h.RetryOf, h.Budget = of, old.Budget
 	if err := again.apply(&h); err != nil { // before a file is made of it
 		return State{}, err
 	}

@@ -26,7 +26,7 @@ type Router interface {
 	Ask(ctx context.Context, key persistence.Key, msg any) (any, error)
 	Create(ctx context.Context, writes []persistence.Write) []error
 	Read(ctx context.Context, key persistence.Key, after uint64) (persistence.Log, error)
-	ReadAll(ctx context.Context, shard int, keys []persistence.Key) ([]persistence.Log, error)
+	ReadUpTo(ctx context.Context, shard int, keys []persistence.Key, size int) ([]persistence.Log, error)
 	Scan(ctx context.Context, shard int, index string, from, to []byte, limit int) (cluster.Page, error)
 	Newest(ctx context.Context, index string, from []byte, limit int, keep func(cluster.IndexRow) bool) ([]cluster.IndexRow, error)
 	Watch(key persistence.Key) (<-chan struct{}, func())
@@ -71,6 +71,8 @@ type Options struct {
 	Tables  func(t *Table, job bool) error    // refuses a table while not all nodes know its features; nil: they do
 	Engines func(ctx context.Context) Engines // as they are now
 	Reserve file.Admit                        // refuses bytes above the quota of a tenant; nil: there is none
+
+	Budgets func() error // refuses a budget while not all nodes know budgets; nil: they do
 
 	kind     *entity.Kind[State, Fact]
 	children *children     // processes that read tables

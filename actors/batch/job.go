@@ -130,7 +130,7 @@ func (b *Batches) nextRun(ctx context.Context, last Item, request string, again 
 	h := *last.State.Header
 	h.InputFile, h.TableFile, h.Cells, h.TableNotes = h.Input(), "", "", nil
 	h.RetryOf, h.Job = last.ID, &Job{ID: h.Job.ID, Run: h.Job.Run + 1, Request: request}
-	h.Priority = last.State.Priority
+	h.Priority, h.Budget = last.State.Priority, last.State.Budget
 	if err := again.apply(&h); err != nil {
 		return Item{}, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/open-autoglm/autoglm/actors/format/textio"
@@ -191,14 +192,12 @@ func (o *output) render(rows []lineRow) error {
 	for i, r := range rows {
 		ids[i] = LineID(o.id, r.number)
 	}
-	recs, err := o.b.o.records(o.ctx, ids)
+	lines := make([][]byte, len(rows)) // Only the lines are kept, because prompts can be much larger.
+	err := o.b.o.eachRecord(o.ctx, ids, func(i int, r *task.Record) { lines[i] = taskactor.AppendSized(r, nil, ids[i], rows[i].Size) })
 	if err != nil {
 		return err
 	}
-	buf := make([]byte, 0, outputBytes/4)
-	for i := range rows {
-		buf = taskactor.AppendSized(&recs[i], buf, ids[i], rows[i].Size)
-	}
+	buf := slices.Concat(lines...)
 	cut := min(o.skip, int64(len(buf)))
 	o.skip -= cut
 	o.buf = buf[cut:]
@@ -207,13 +206,21 @@ func (o *output) render(rows []lineRow) error {
 
 // records reads tasks, those of each shard together. One that is not there has no state.
 func (o *Options) records(ctx context.Context, ids []string) ([]task.Record, error) {
+	recs := make([]task.Record, len(ids))
+	return recs, o.eachRecord(ctx, ids, func(i int, r *task.Record) { recs[i] = *r })
+}
+
+// eachRecord calls f with the task of each id, in parallel for different shards.
+func (o *Options) eachRecord(ctx context.Context, ids []string, f func(i int, r *task.Record)) error {
 	keys := make([]persistence.Key, len(ids))
 	for i, id := range ids {
 		keys[i] = taskactor.Key(id)
 	}
-	recs := make([]task.Record, len(ids))
-	return recs, cluster.ReadEach(ctx, o.Router, keys, func(i int, log persistence.Log) (err error) {
-		recs[i], _, err = o.Tasks.Fold(ids[i], log)
+	return cluster.ReadEach(ctx, o.Router, keys, outputBytes, func(i int, log persistence.Log) error {
+		r, _, err := o.Tasks.Fold(ids[i], log)
+		if err == nil {
+			f(i, &r)
+		}
 		return err
 	})
 }

@@ -47,6 +47,7 @@ func (d *worker) work(ctx context.Context, s State) error {
 			}
 			f.update(&news)
 			now.Phase, now.Paused, now.Priority = news.Phase, news.Paused, news.Priority
+			now.Budget, now.Uncounted = news.Budget, news.Uncounted
 			if now.Phase == InProgress && !now.Paused {
 				continue
 			}
@@ -75,7 +76,7 @@ func (d *worker) work(ctx context.Context, s State) error {
 		if ending || now.Paused && !starved {
 			next.Reach = max(tried, line)
 		} else if !pause {
-			next.Reach = max(now.Reach, reach(line, next.Ended(), now.Total, window))
+			next.Reach = max(now.Reach, reach(line, next.Ended(), now.Total, now.window(&next.Tally, window)))
 		}
 		done := next.Ended() == now.Total
 		news := !next.same(&now.Progress)

@@ -28,9 +28,15 @@ autoglm audit --tenant acme -o json`,
 	"backup": `
 autoglm backup /backups/monday
 autoglm backup /backups/last --data-dir /var/lib/autoglm/data`,
+	"backups": `
+autoglm backups
+autoglm backups 's3://my-bucket/autoglm?region=eu-central-1'`,
 	"batch": `
 autoglm batch create requests.jsonl --wait
 autoglm batch results batch_1f0c --out answers.jsonl --errors failed.jsonl`,
+	"batch budget": `
+autoglm batch budget batch_1f0c '20 USD'
+autoglm batch budget batch_1f0c none`,
 	"batch cancel": `
 autoglm batch cancel batch_1f0c`,
 	"batch create": `
@@ -225,7 +231,7 @@ autoglm quota delete acme`,
 autoglm quota list`,
 	"restore": `
 autoglm restore /backups/monday --data-dir restored
-autoglm serve --data-dir restored`,
+autoglm restore 's3://my-bucket/autoglm/20270104T000002Z-k3x7qa?region=eu-central-1' --data-dir restored`,
 	"results": `
 autoglm results --state completed > answers.jsonl
 autoglm results --follow --out results.jsonl --resume`,
@@ -305,6 +311,10 @@ autoglm table new.csv --recipe places.yaml --out new.xlsx`,
 autoglm task explain a1`,
 	"task explain": `
 autoglm task explain a1`,
+	"usage": `
+autoglm usage
+autoglm usage --month 2026-01 --by tenant -o csv > invoice.csv
+autoglm usage --from 2026-01-01 --to 2026-03-31 --by month,model --tenant acme`,
 	"version": `
 autoglm version`,
 	"watch": `

@@ -82,6 +82,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.StringVar(&f.answers, "answers", "",
 		"`file` that stands for a separate set of answers (default: the shared answers of the tenant)")
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
+	budgetFlag(cmd, &f.job.Budget, "(run the command again to raise it)")
 	f.parameters.add(cmd)
 	priorityFlag(cmd, &f.job.Priority, "(default normal)")
 	cli.Complete(cmd, "format", tablefile.Formats()...)
@@ -171,7 +172,7 @@ func (f *tableFlags) checkOutput(path string) error {
 
 // runJob runs the job, and writes the table or the sample.
 func (f *tableFlags) runJob(ctx context.Context, app *cli.App) error {
-	f.job.Server, f.job.Every = app.Server, batchEvery
+	f.job.Server, f.job.Every, f.job.Waiting = app.Server, batchEvery, (&waitNotice{app: app}).show
 	f.job.Note = func(note string) { printNote(app, note) }
 	var p *cli.Progress
 	shown := 0

@@ -21,6 +21,21 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
+// The operator's requests about settings have fixed limits, so that no setting can keep them out.
+const (
+	configRequestsMax = 64
+	configWait        = time.Minute // The parameter wait may be this long, whatever http.wait_max is.
+)
+
+// managesConfig reports whether the operator reads or changes the settings with this request.
+func managesConfig(r *http.Request) bool {
+	switch r.URL.Path {
+	case "/v1/config", "/v1/config/history", "/v1/config/revert":
+		return access.From(r.Context()).Operator()
+	}
+	return false
+}
+
 // Config is what the routes of settings need of the node.
 type Config interface {
 	// Config shows the settings of this node, and what all nodes made of the changes. It waits until they have tried a revision, but no longer than wait.
@@ -77,15 +92,37 @@ func (s *Server) getConfig(ctx context.Context, in *configInput) (*configOutput,
 	var wait time.Duration
 	var err error
 	if in.Wait != "" {
-		if wait, err = parse.Duration(in.Wait); err != nil || wait < 0 || wait > s.limits().WaitMax {
-			return nil, s.problem(ctx, invalid("wait", "is %q: use 0s to %v", in.Wait, s.limits().WaitMax))
+		most := max(s.limits().WaitMax, configWait)
+		if wait, err = parse.Duration(in.Wait); err != nil || wait < 0 || wait > most {
+			return nil, s.problem(ctx, invalid("wait", "is %q: use 0s to %v", in.Wait, most))
 		}
 	}
 	c, err := s.config.Config(ctx, in.Revision, wait)
 	if err != nil {
 		return nil, s.problem(ctx, err)
 	}
+	for i, x := range c.Settings {
+		c.Settings[i].Value = visibleValue(ctx, x.Key, x.Value)
+	}
 	return &configOutput{ETag: etag(c.Revision), Body: c}, nil
+}
+
+// visibleValue hides the value of a setting that names tenants from all but the operator.
+func visibleValue(ctx context.Context, key, value string) string {
+	if key == "scheduling.weights" && value != "" && !access.From(ctx).Operator() {
+		return "(only the operator can see this)"
+	}
+	return value
+}
+
+// visibleRevisions applies visibleValue to revisions, in place.
+func visibleRevisions(ctx context.Context, all []wire.ConfigRevision) []wire.ConfigRevision {
+	for _, r := range all {
+		for key, value := range r.Values {
+			r.Values[key] = visibleValue(ctx, key, value)
+		}
+	}
+	return all
 }
 
 type changeConfigInput struct {
@@ -200,7 +237,7 @@ func (s *Server) configHistory(ctx context.Context, _ *struct{}) (*configHistory
 		return nil, s.problem(ctx, err)
 	}
 	slices.Reverse(all)
-	return &configHistoryOutput{wire.ConfigHistory{Revisions: all}}, nil
+	return &configHistoryOutput{wire.ConfigHistory{Revisions: visibleRevisions(ctx, all)}}, nil
 }
 
 // configEvents answers the revisions as JSON, or follows them as server-sent events.
@@ -212,6 +249,7 @@ func (s *Server) configEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	next := func() (fresh []wire.ConfigRevision, news <-chan struct{}) {
 		all, news := s.config.ConfigHandled()
+		all = visibleRevisions(r.Context(), all)
 		return slices.DeleteFunc(all, func(x wire.ConfigRevision) bool { return x.Revision <= after }), news
 	}
 	if !strings.Contains(r.Header.Get("Accept"), "text/event-stream") {

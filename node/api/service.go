@@ -89,7 +89,7 @@ type Service interface {
 	// node has the name; Refused: too few would stay for the copies of a shard, and force is not set.
 	Drain(ctx context.Context, node string, leave, force bool) error
 
-	// Backup writes a consistent copy of the node's data into dir, a new folder on the node's machine.
+	// Backup copies the node's own replicas into dir, a new folder on the node's machine.
 	Backup(ctx context.Context, dir string) error
 }
 
@@ -122,6 +122,7 @@ type Status struct {
 	Queues     []Queue          // waiting tasks
 	All        map[string]int64 // Tasks of all tenants, where there are Tenants
 	Tenants    []TenantLoad     // the busiest first; for the operator, where several tenants have had tasks
+	Capped     []string         // why caps make tasks wait, one text for each tenant
 	Engines    []EngineStatus   //
 	DiskFree   uint64           // bytes
 	DiskNeeded uint64           // bytes below which new tasks are refused with 507

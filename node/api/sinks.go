@@ -34,7 +34,7 @@ func (s *Server) sinkRoutes(api huma.API) {
 			return r.respond(ctx, in.Tenant, &st, err)
 		})
 	huma.Register(api, huma.Operation{OperationID: "list-sinks", Method: "GET", Path: "/v1/sinks", Tags: []string{"sinks"},
-		Summary: "List sinks", Description: "Sinks of all tenants, or of one.", Errors: []int{422, 503}},
+		Summary: "List sinks", Description: "Only the operator sees those of other tenants.", Errors: []int{422, 503}},
 		func(ctx context.Context, in *listSinksInput) (*resourceOutput[wire.Sinks], error) {
 			all, err := r.list(ctx, in.Tenant)
 			return &resourceOutput[wire.Sinks]{wire.Sinks{Sinks: all}}, err
@@ -63,7 +63,17 @@ type listSinksInput struct {
 	Tenant string `query:"tenant" doc:"Only sinks of this tenant."`
 }
 
+// lagWithin limits the search for the lag of one sink. The search reads an index of every shard and
+// many tasks, which takes long on a busy node.
+const lagWithin = 3 * time.Second
+
 func (s *Server) sinkOf(ctx context.Context, st *sink.State) (wire.Sink, error) {
-	waiting, err := s.sinks.Waiting(ctx, st)
-	return wire.SinkOf(tenant.From(ctx), st, waiting, time.Now()), err
+	search, cancel := context.WithTimeout(ctx, lagWithin)
+	defer cancel()
+	waiting, err := s.sinks.Waiting(search, st)
+	v := wire.SinkOf(tenant.From(ctx), st, waiting, time.Now())
+	if err != nil && search.Err() != nil && ctx.Err() == nil {
+		v.LagUnknown, err = true, nil
+	}
+	return v, err
 }

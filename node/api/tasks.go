@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -265,24 +266,33 @@ func (s *Server) listOf(ctx context.Context, name string, q Query) (*listOutput,
 
 // search reads a page of tasks.
 func (s *Server) search(ctx context.Context, q Query) (page Page, err error) {
+	if q.Cursor, err = s.openCursor(q.Cursor); err != nil {
+		return page, err
+	}
+	q.Brief = true
 	err = s.inTurn(ctx, &q, func() (err error) {
 		page, err = s.svc.Search(ctx, q)
 		return err
 	})
+	if err == nil && (q.State == task.Pending || q.State == task.Running) {
+		page.Next, err = s.sealCursor(ctx, page.Next)
+	}
 	return page, err
 }
 
 // inTurn calls read for a query. One with a filter may read thousands of tasks to find few, and one of all tenants reads many indexes: of those a tenant's wait for each other.
 func (s *Server) inTurn(ctx context.Context, q *Query, read func() error) error {
-	if !q.Filtered() {
-		return read()
-	}
 	begun := time.Now()
-	leave, err := s.filter(ctx, q.Within)
-	if err != nil {
+	if q.Filtered() {
+		leave, err := s.filter(ctx, q.Within)
+		if err != nil {
+			return err
+		}
+		defer leave()
+	}
+	if err := reserveRead(ctx, cmp.Or(q.Within, listsWait)); err != nil {
 		return err
 	}
-	defer leave()
 	if q.Within > 0 {
 		q.Within = max(withinMin, q.Within-time.Since(begun))
 	}

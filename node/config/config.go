@@ -29,7 +29,7 @@ type Config struct {
 	DataDir     string         `koanf:"data_dir" doc:"Folder for all data of the node. It is created if it does not exist."`
 	NodeID      string         `koanf:"node_id" doc:"Name of this node. Empty: the name in its certificate, or the host name of the machine."`
 	Shards      int            `koanf:"shards" doc:"Number of shards, 1 to 1024. It cannot be changed after data_dir was created. 0: the number in data_dir, or 16 for a new one."`
-	DiskReserve Size           `koanf:"disk_reserve" doc:"Minimum free disk space. Below it, new tasks are refused with status 507. Below half of it, nothing is written." dynamic:"true"`
+	DiskReserve Size           `koanf:"disk_reserve" doc:"Minimum free disk space. Below it, new tasks get status 507." dynamic:"true"`
 	MemoryLimit Size           `koanf:"memory_limit" doc:"Soft memory limit of this process, without its workers. Near the limit, garbage collection runs more often. GOMEMLIMIT has precedence. 0: no limit." dynamic:"true"`
 	Drain       time.Duration  `koanf:"drain" doc:"Maximum time that a stopping node waits for running requests and tasks." dynamic:"true"`
 	HTTP        HTTPConfig     `koanf:"http"`
@@ -50,6 +50,7 @@ type Config struct {
 	Sink        SinkConfig     `koanf:"sink"`
 	Broker      BrokerConfig   `koanf:"broker"`
 	Retention   KeepConfig     `koanf:"retention" dynamic:"true"`
+	Backup      BackupConfig   `koanf:"backup"`
 	Store       StoreConfig    `koanf:"store"`
 	Encryption  EncryptConfig  `koanf:"encryption"`
 	Metrics     MetricsConfig  `koanf:"metrics" dynamic:"true"`
@@ -132,7 +133,7 @@ type EngineConfig struct {
 	Slots   int    `koanf:"slots" only:"processes" doc:"Parallel requests for each worker."`
 	Ctx     int    `koanf:"ctx" only:"processes" doc:"Context size in tokens, for prompt and answer."`
 
-	Cost   *CostConfig   `koanf:"cost" doc:"Price of a million tokens, in any currency: {input: 0.5, output: 1.5}. Tasks and metrics then contain the cost."`
+	Cost   *CostConfig   `koanf:"cost" doc:"Price of a million tokens: {input: 0.5, output: 1.5, currency: USD}. Tasks, usage and metrics then contain the cost."`
 	Limits *LimitsConfig `koanf:"limits" only:"processes" doc:"Resource limits of each process of the engine: {cpu: 2, memory: 8GiB, io_weight: 50, nice: 5}. Each is optional."`
 
 	// Of a command.
@@ -148,6 +149,8 @@ type EngineConfig struct {
 type CostConfig struct {
 	Input  float64 `koanf:"input" doc:"Price for prompts."`
 	Output float64 `koanf:"output" doc:"Price for answers."`
+
+	Currency string `koanf:"currency" doc:"Currency of the prices, as three capital letters like USD. Caps and budgets in money need it."`
 }
 
 // LimitsConfig bounds one process; what is 0 is not bounded.
@@ -357,6 +360,7 @@ func Default() Config {
 		},
 		Files:   FilesConfig{StaleAfter: file.DefaultStaleAfter},
 		Bulk:    BulkConfig{Window: 8192, DriversMax: 64},
+		Backup:  BackupConfig{Schedule: "@daily", Keep: 7},
 		Store:   StoreConfig{InFlightCount: 1024, InFlightBytes: 64 << 20, MemTable: 16 << 20, BlockCache: 16 << 20, OpenTimeout: 30 * time.Second},
 		Metrics: MetricsConfig{TenantsMax: metrics.TenantsMax},
 		Log:     LogConfig{Level: "info", Format: "text"},

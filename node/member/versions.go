@@ -21,7 +21,10 @@ const (
 	LevelBrokers      = 11 // sources and sinks of message brokers
 	LevelParams       = 12 // reasoning_effort and params of tasks and steps
 	LevelHeaders      = 13 // header_row and no_header of a table
-	LevelJobs         = 14 // table jobs: the answer cache, dependent questions, recipes
+	LevelSessions     = 14 // sessions of the dashboard
+	LevelBackups      = 15 // backups of all shards at one moment
+	LevelBudgets      = 16 // daily and monthly caps of quotas, and budgets of batches
+	LevelJobs         = 17 // table jobs: the answer cache, dependent questions, recipes
 	LevelCurrent      = LevelJobs
 )
 

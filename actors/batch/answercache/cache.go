@@ -21,7 +21,8 @@ const (
 	indexName = "answers" // of a tenant: time of the write, id
 	saltID    = "salt"
 
-	conflictsMax = 20 // rounds of a write that others precede
+	conflictsMax = 20      // rounds of a write that others precede
+	readBytes    = 4 << 20 // of the journals that are read at a time
 )
 
 // Router is what the cache needs of the cluster; *cluster.Router is one.
@@ -172,7 +173,7 @@ func (c *Cache) read(ctx context.Context, ids []string) ([]stored, error) {
 		keys[i] = c.key(id)
 	}
 	all := make([]stored, len(ids))
-	return all, cluster.ReadEach(ctx, c.router, keys, func(i int, log persistence.Log) error {
+	return all, cluster.ReadEach(ctx, c.router, keys, readBytes, func(i int, log persistence.Log) error {
 		row := log.Snap
 		if n := len(log.Rows); n > 0 {
 			row = log.Rows[n-1].Data

@@ -11,6 +11,18 @@ groups:
           summary: 'Node {{ $labels.instance }} does not answer'
           description: 'Prometheus cannot read the metrics of node {{ $labels.instance }}. With three nodes, the others continue.'
           runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmnodedown
+      # The first part finds a job that has lost its targets in the last day, the second one that no
+      # job has any. With several clusters, add `or absent(up{job="NAME"})` for each of their jobs.
+      - alert: AutoglmNoTargets
+        expr: >-
+          (group by (job) (last_over_time(up{job=~"autoglm.*"}[1d])) unless group by (job) (up{job=~"autoglm.*"}))
+          or on () label_replace(absent(up{job=~"autoglm.*"}), "job", "autoglm", "", "")
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Job {{ $labels.job }} has no targets'
+          description: 'Prometheus knows no node of {{ $labels.job }}, so no other alert can fire for this cluster.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmnotargets
       - alert: AutoglmProcessorHigh
         expr: 'rate(process_cpu_seconds_total{job=~"autoglm.*"}[5m]) / go_sched_gomaxprocs_threads{job=~"autoglm.*"} > 0.75'
         for: 10m
@@ -251,6 +263,30 @@ groups:
           summary: 'Source {{ $labels.source }} loses messages'
           description: 'Source {{ $labels.source }} of tenant {{ $labels.tenant }} found that its broker deleted unread messages (node {{ $labels.instance }}).'
           runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmsourcelosesmessages
+      - alert: AutoglmBackupMissed
+        expr: 'max by (job) (autoglm_backup_overdue_seconds) > 3600'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A backup of {{ $labels.job }} is missing'
+          description: 'A scheduled backup of {{ $labels.job }} was due {{ $value | humanizeDuration }} ago and is not complete.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmbackupmissed
+      - alert: AutoglmBackupsNotDeleted
+        expr: 'max by (job) (autoglm_backup_failed) == 1 and max by (job) (autoglm_backup_overdue_seconds) == 0'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Old backups of {{ $labels.job }} are not deleted'
+          description: 'The last scheduled backup of {{ $labels.job }} is complete, but an older one could not be deleted.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmbackupsnotdeleted
+      - alert: AutoglmTenantNearCap
+        expr: 'max by (job, tenant, cap) (autoglm_tenant_cap_used_ratio) >= 0.9'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Tenant {{ $labels.tenant }} is near its cap'
+          description: 'Tenant {{ $labels.tenant }} has used {{ $value | humanizePercentage }} of its cap {{ $labels.cap }}. At the cap, its tasks wait.'
+          runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmtenantnearcap
       - alert: AutoglmBatchesStuck
         expr: 'sum by (job, status) (autoglm_bulk_batches{status=~"validating|finalizing"}) > 0'
         for: 2h

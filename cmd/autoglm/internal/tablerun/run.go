@@ -26,6 +26,7 @@ type Job struct {
 	Server    string            // under whose address earlier versions kept their answers
 	Window    string
 	Priority  *task.Priority
+	Budget    string // "": a job that is continued keeps its budget
 
 	Client   *client.Client
 	Store    *Store
@@ -33,6 +34,7 @@ type Job struct {
 	Progress func(Count)          // is called while the job has questions
 	Warn     func(warning string) // is called for each cell with a warning
 	Note     func(note string)    // is called once for each note
+	Waiting  func(*client.Batch)  // is called at each look, to show why the batch waits
 
 	cells   *cells // the table as it is uploaded
 	file    string // id of the upload

@@ -47,7 +47,8 @@ func (j *Job) start(ctx context.Context, id string, table *client.Table) (*clien
 func (j *Job) create(ctx context.Context, id string, r run, table *client.Table) (*client.Batch, error) {
 	name := []rune(j.Name)
 	b, err := j.Client.CreateBatch(ctx, client.NewBatch{InputFileID: r.file, Window: j.Window, Priority: j.Priority, Table: table,
-		MixedModels: true, Metadata: map[string]string{"table": string(name[:min(len(name), metadataMax)])}}, "table-"+r.key)
+		Budget: j.Budget, MixedModels: true,
+		Metadata: map[string]string{"table": string(name[:min(len(name), metadataMax)])}}, "table-"+r.key)
 	if fault.KindOf(err) == fault.Invalid && strings.Contains(err.Error(), "Unknown parameter") {
 		return nil, fault.New(fault.Refused, "table.ask", "", "the server has an older version, which cannot run table jobs").
 			WithRemedy("upgrade the server, or use the autoglm command of its version")
@@ -80,10 +81,24 @@ func (j *Job) resume(ctx context.Context, r run) (*client.Batch, error) {
 		if _, err := j.watch(ctx, b.ID); err != nil {
 			return nil, err
 		}
-	} else if !b.Final() || b.Status == "completed" && countOf(b).Failed == 0 {
+	} else if !b.Final() {
+		return j.setBudget(ctx, b)
+	} else if b.Status == "completed" && countOf(b).Failed == 0 {
 		return b, nil
 	}
-	return j.Client.RetryBatch(ctx, b.ID, client.RetryBatch{Window: j.Window, Priority: j.Priority}, "table-"+b.ID)
+	return j.Client.RetryBatch(ctx, b.ID, client.RetryBatch{Window: j.Window, Priority: j.Priority, Budget: j.Budget}, "table-"+b.ID)
+}
+
+// setBudget gives the budget of this command to the batch of an earlier one.
+func (j *Job) setBudget(ctx context.Context, b *client.Batch) (*client.Batch, error) {
+	if j.Budget == "" {
+		return b, nil
+	}
+	changed, err := j.Client.SetBatchBudget(ctx, b.ID, j.Budget)
+	if fault.KindOf(err) == fault.Conflict { // The batch has just ended.
+		return b, nil
+	}
+	return changed, err
 }
 
 // newest returns the newest run of a job.
@@ -104,6 +119,7 @@ func (j *Job) watch(ctx context.Context, id string) (Count, error) {
 		if err != nil {
 			return Count{}, err
 		}
+		j.Waiting(b)
 		c := countOf(b)
 		if c.PauseReason = reason; c.Lines > 0 {
 			j.Progress(c)

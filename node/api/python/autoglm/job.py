@@ -140,6 +140,7 @@ class Job:
         while True:
             ended = self.batch["status"] in FINAL
             counts, job = self.batch["request_counts"], self.batch["job"]
+            shown.waiting(self.batch.get("waiting", ""))
             if "plan" in job:
                 shown.reused = job["plan"]["reused"]
                 shown.show(counts["completed"] - job["incomplete"], counts["failed"] + job["incomplete"],

@@ -1,12 +1,13 @@
 // One batch: how far it is, its rows with their answers, what failed and why, and its output in any format.
 
 import { fill, h } from '../lib/dom.js';
-import { address, at, get, lines, send } from '../lib/api.js';
+import { at, get, lines, send } from '../lib/api.js';
 import { compact, cost, count, duration, state, when } from '../lib/format.js';
 import { poll } from '../lib/live.js';
 import { facts, heading, section } from '../lib/page.js';
 import { go, to } from '../lib/route.js';
 import { may } from '../lib/session.js';
+import { downloadLink } from '../parts/download.js';
 import { dataTable } from '../parts/data-table.js';
 import { ask, say } from '../parts/dialog.js';
 import { copyButton, empty, loading, trouble } from '../parts/notice.js';
@@ -104,6 +105,7 @@ export class BatchView extends HTMLElement {
         && `${rate < 1 ? `${compact(rate * 60)} rows/min` : `${compact(rate)} rows/s`}, about ${duration((c.total - done) / rate)} left`],
       ['Tokens', u.input_tokens > 0 && `${count(u.input_tokens)} in, ${count(u.output_tokens)} out${!ended(b) && done ? `; about ${compact((u.input_tokens + u.output_tokens) * (c.total / done))} at the end` : ''}`],
       ['Cost', (u.cost ?? 0) > 0 && `${cost(u.cost ?? 0)}${!ended(b) && done ? `; about ${cost((u.cost ?? 0) * (c.total / done))} at the end` : ''}`],
+      ['Budget', b.budget], ['Waiting', b.waiting],
       ['Created', when(b.created_at)], ['Ended', b.completed_at && when(b.completed_at)], ['Ends at the latest', !ended(b) && b.expires_at && when(b.expires_at)],
       ['Id', [b.id, copyButton(b.id, 'Copy the id')]], ['Retry of', b.retry_of && h('a', { href: to('batches', b.retry_of) }, b.retry_of)],
     ];
@@ -112,7 +114,8 @@ export class BatchView extends HTMLElement {
       b.errors.data.slice(0, 10).map((e) => h('p', {}, `${e.line ? `Line ${e.line}: ` : ''}${e.message}`))),
       Boolean(b.warnings) && this.#warning(b.warnings ?? 0));
     fill(this.#facts, facts(pairs));
-    fill(this.#downloads, done > 0 && ['Download: ', formats.map(([format, text]) => h('a', { class: 'button', href: address(`${at('batches', b.id)}/content`, { format }), download: '' }, text ?? '')),
+    fill(this.#downloads, done > 0 && ['Download: ',
+      formats.map(([format, text]) => downloadLink(text ?? '', ['batches', b.id, 'content'], { format })),
       !ended(b) && h('span', { class: 'faint' }, 'with the answers so far')].flat());
   }
 

@@ -5,6 +5,13 @@ AutoglmNodeDown:
     'up{job="autoglm",instance="a"}': 0x600
   quiet:
     'up{job="autoglm",instance="a"}': 1x600
+AutoglmNoTargets:
+  at: 15m
+  fires:
+    'up{job="autoglm",instance="a"}': 1 1 1 stale
+  quiet:
+    'up{job="autoglm",instance="a"}': 1 1 1 stale
+    'up{job="autoglm",instance="b"}': 1x600
 AutoglmProcessorHigh:
   at: 30m
   fires:
@@ -239,6 +246,26 @@ AutoglmSourceLosesMessages:
     'autoglm_source_messages_total{outcome="lost",job="autoglm",instance="a",tenant="acme",source="s"}': 0x10 5x600
   quiet:
     'autoglm_source_messages_total{outcome="lost",job="autoglm",instance="a",tenant="acme",source="s"}': 5x600
+AutoglmBackupMissed:
+  at: 70m
+  fires:
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 0+60x600
+  quiet:
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 0+60x50 0x600
+AutoglmBackupsNotDeleted:
+  at: 40m
+  fires:
+    'autoglm_backup_failed{job="autoglm",instance="a"}': 1x600
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 0x600
+  quiet:
+    'autoglm_backup_failed{job="autoglm",instance="a"}': 1x600
+    'autoglm_backup_overdue_seconds{job="autoglm",instance="a"}': 60+60x600
+AutoglmTenantNearCap:
+  at: 30m
+  fires:
+    'autoglm_tenant_cap_used_ratio{job="autoglm",instance="a",tenant="acme",cap="cost_per_month"}': 0.95x600
+  quiet:
+    'autoglm_tenant_cap_used_ratio{job="autoglm",instance="a",tenant="acme",cap="cost_per_month"}': 0.5x600
 AutoglmBatchesStuck:
   at: 150m
   fires:
