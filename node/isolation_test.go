@@ -30,9 +30,9 @@ const confidential = "confidential"
 
 // routeGroups has the first part of the path of every route. Before you add a group, let
 // seedTenant create what its routes can show of a tenant.
-var routeGroups = strings.Fields(`admin answers audit batches callback-secret chat cluster completions config dead discovery embeddings engines
-	files find healthz keys metrics models quotas readyz responses results schedules session sinks sources stats status tasks uploads
-	usage whoami`)
+var routeGroups = strings.Fields(`admin answers audit batches callback-secret chat cluster completions config dead discovery embeddings
+	engines files find healthz keys metrics models quotas readyz recipes responses results schedules session sinks sources stats status
+	tasks uploads usage whoami`)
 
 // probe is one request for something of the tenant acmecorp.
 type probe struct{ route, method, target, body, accept string }
