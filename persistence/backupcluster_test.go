@@ -195,6 +195,7 @@ func TestBackupOfALaggingNode(t *testing.T) {
 	c := twoOwners(t, false)
 	lagging := c.nodes[2]
 	for shard := range 2 {
+		c.handTo(shard, c.nodes[shard])
 		lagging.remove(shard, lagging.group(shard).Self)
 		c.put(shard, "missed", []byte("x"))
 	}

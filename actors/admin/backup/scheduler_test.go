@@ -94,6 +94,15 @@ func (r *rig) epoch(node int) (epoch uint64) {
 	return epoch
 }
 
+// failOver moves the entity to node 1, and waits until both nodes know that.
+func (r *rig) failOver() {
+	r.nodes.Move(1)
+	r.epoch(1)
+	former := r.nodes.Router(0)
+	require.Eventually(r.t, func() bool { return former.Place(former.ShardOf(Key)) == r.nodes.Router(1).Self() },
+		time.Minute, time.Millisecond)
+}
+
 // tick lets time pass, runs the driver of a node once, and returns the status.
 func (r *rig) tick(node int, after time.Duration) Status {
 	r.t.Helper()
@@ -166,8 +175,7 @@ func TestFailover(t *testing.T) {
 	for finished, writes := range map[bool]int{true: 1, false: 2} {
 		r := newRig(t, folderDestination(t))
 		r.around = func(to persistence.BackupFiles, write func() error) error {
-			r.nodes.Move(1)
-			r.epoch(1)
+			r.failOver()
 			if finished {
 				return write()
 			}
@@ -196,8 +204,7 @@ func TestFormerOwner(t *testing.T) {
 	var finishLate func() error
 	r.around = func(_ persistence.BackupFiles, write func() error) error {
 		finishLate = write
-		r.nodes.Move(1)
-		r.epoch(1)
+		r.failOver()
 		return errors.New("cut off")
 	}
 	require.Error(t, r.schedulers[0].work(t.Context(), former))
