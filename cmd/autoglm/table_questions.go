@@ -134,7 +134,7 @@ func addQuestions(t *batch.Table, questions []batch.Question) (fromFlag []bool, 
 		}
 		old := &t.Questions[at]
 		if old.Question, fromFlag[at] = q.Question, true; q.Column == "" {
-			old.Column, old.Columns, old.Schema = "", q.Columns, q.Schema
+			old.Column, old.Format, old.Columns, old.Schema = "", nil, q.Columns, q.Schema
 		}
 	}
 	return fromFlag, nil

@@ -132,6 +132,8 @@ type Question struct {
 	System string     `json:"system,omitempty"` // "": that of the table
 	Steps  task.Steps `json:"steps,omitempty"`  // follow the question
 	Parameters
+
+	Format json.RawMessage `json:"response_format,omitempty"` // as in a task; only with Column
 }
 
 // Parameters are the fields of the same names in each task of a table or a question.
