@@ -13,7 +13,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -82,7 +81,7 @@ func ParseColumns(text string) ([]tablefile.Added, json.RawMessage, error) {
 	added := make([]tablefile.Added, len(all))
 	for i, p := range all {
 		names[i] = p.name
-		added[i] = tablefile.Added{Name: p.name, Bare: p.schema["type"] != "string"}
+		added[i] = columnOf(p.name, p.schema, nil)
 		field, err := json.Marshal(map[string]any{p.name: p.schema})
 		if err != nil {
 			return nil, nil, err
@@ -135,19 +134,15 @@ func schemaOf(values string) map[string]any {
 func ReadSchema(schema []byte) ([]tablefile.Added, error) {
 	var added []tablefile.Added
 	properties, err := topProperties(schema)
+	root := decoded(schema)
 	for name, value := range textio.Members(properties) {
-		var p struct {
-			Type any `json:"type"`
-		}
-		if err := json.Unmarshal(value, &p); err != nil {
+		if err := json.Unmarshal(value, &struct{}{}); err != nil {
 			return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "property %.100s is not a JSON schema: %w", name, err)
 		}
 		if len(added) == addedMax {
 			return nil, tooManyColumns(fieldSchema)
 		}
-		types, _ := p.Type.([]any)
-		text := p.Type == nil || p.Type == "string" || slices.Contains(types, "string")
-		added = append(added, tablefile.Added{Name: name, Bare: !text})
+		added = append(added, columnOf(name, decoded(value), root))
 	}
 	if err != nil || len(added) == 0 {
 		return nil, fault.New(fault.Invalid, "table.schema", fieldSchema, "is not a JSON schema of an object with properties").WithRemedy(`begin with {"type":"object","properties":{…}}`)

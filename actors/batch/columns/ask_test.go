@@ -45,7 +45,8 @@ func TestQuestions(t *testing.T) {
 func TestColumns(t *testing.T) {
 	added, schema, err := ParseColumns("category: billing|technical | other; urgency: 1-5; sum: number; note; day: date; city: where it is")
 	require.NoError(t, err)
-	require.Equal(t, []tablefile.Added{{Name: "category"}, {Name: "urgency", Bare: true}, {Name: "sum", Bare: true}, {Name: "note"}, {Name: "day"}, {Name: "city"}}, added)
+	require.Equal(t, []tablefile.Added{{Name: "category"}, {Name: "urgency", Bare: true, Type: tablefile.Integer},
+		{Name: "sum", Bare: true, Type: tablefile.Number}, {Name: "note"}, {Name: "day", Type: tablefile.Date}, {Name: "city"}}, added)
 	require.Equal(t, `{"type":"object","properties":{"category":{"enum":["billing","technical","other"],"type":"string"},"urgency":{"maximum":5,"minimum":1,"type":"integer"},`+
 		`"sum":{"type":"number"},"note":{"type":"string"},"day":{"format":"date","type":"string"},`+
 		`"city":{"description":"where it is","type":"string"}},`+
@@ -90,4 +91,30 @@ func TestLimitsOfQuestions(t *testing.T) {
 	refusal := unknown(name, slices.Repeat([]string{name + "y"}, 1000), "a hint")
 	require.Less(t, len(fault.Sentence(refusal)), 10_000)
 	require.Contains(t, fault.RemedyOf(refusal), "and 950 more; a hint")
+}
+
+func TestTypesOfColumns(t *testing.T) {
+	integer, number := tablefile.Added{Bare: true, Type: tablefile.Integer}, tablefile.Added{Bare: true, Type: tablefile.Number}
+	for property, want := range map[string]tablefile.Added{
+		`{"type":["integer","null"]}`:                                   integer,
+		`{"anyOf":[{"$ref":"#/$defs/a~1b"},{"type":"null"}]}`:           integer,
+		`{"allOf":[{"type":"number"},{"$ref":"#/$defs/a~1b"}]}`:         integer,
+		`{"oneOf":[{"type":"integer"},{"const":0.5}]}`:                  number,
+		`{"enum":[1,2.5,null]}`:                                         number,
+		`{"enum":[true,false]}`:                                         {Bare: true, Type: tablefile.Boolean},
+		`{"anyOf":[{"type":"string","format":"date"},{"type":"null"}]}`: {Type: tablefile.Date},
+		`{"type":["integer","boolean"]}`:                                {Bare: true},
+		`{"type":"array"}`:                                              {Bare: true},
+		`{"enum":["1",2]}`:                                              {},
+		`{"type":"string","format":"date-time"}`:                        {},
+		`{"$ref":"#/$defs/loop"}`:                                       {},
+		`{"$ref":"#/$defs/missing"}`:                                    {},
+		`{}`:                                                            {},
+	} {
+		got, err := ReadSchema([]byte(`{"properties":{"x":` + property + `},"$defs":{"a/b":{"enum":[1,2]},` +
+			`"loop":{"anyOf":[{"$ref":"#/$defs/loop"},{"$ref":"#/$defs/loop"}]}}}`))
+		require.NoError(t, err, property)
+		want.Name = "x"
+		require.Equal(t, []tablefile.Added{want}, got, property)
+	}
 }

@@ -42,7 +42,7 @@ func (j *jsonWriter) Write(row Row, values []string) error {
 	for name, value := range textio.Members(raw) {
 		if i, ok := j.added[name]; ok {
 			if done[i] = true; values[i] != textio.Plain(value) { // An unchanged value keeps its type.
-				value = valueOf(values[i], j.l.added[i].Bare)
+				value = valueOf(values[i], j.l.added[i])
 			}
 		}
 		add(textio.Quote(name), value)
@@ -50,14 +50,14 @@ func (j *jsonWriter) Write(row Row, values []string) error {
 	for at := 0; at < min(len(row.Cells), len(j.keys)) && !isJSON; at++ {
 		if i, ok := j.added[j.l.names[at]]; ok {
 			done[i] = true
-			add(j.keys[at], valueOf(values[i], j.l.added[i].Bare))
+			add(j.keys[at], valueOf(values[i], j.l.added[i]))
 		} else {
 			add(j.keys[at], textio.Quote(row.Cells[at]))
 		}
 	}
 	for i, at := range j.l.places {
 		if !done[i] {
-			add(j.keys[at], valueOf(values[i], j.l.added[i].Bare))
+			add(j.keys[at], valueOf(values[i], j.l.added[i]))
 		}
 	}
 	before, after := "", "\n"
@@ -83,12 +83,12 @@ func (j *jsonWriter) Close() error {
 }
 
 // valueOf returns the value of an added column in JSON, on one line.
-func valueOf(text string, bare bool) json.RawMessage {
+func valueOf(text string, a Added) json.RawMessage {
 	var compact bytes.Buffer
 	switch {
-	case bare && text == "":
+	case (a.Bare || a.Type == Date) && text == "":
 		return json.RawMessage("null")
-	case bare && json.Compact(&compact, []byte(text)) == nil:
+	case a.Bare && json.Compact(&compact, []byte(text)) == nil:
 		return compact.Bytes()
 	}
 	return textio.Quote(text)

@@ -130,7 +130,8 @@ func checkParquetOutput(s *Source, o Output, l layout) error {
 
 type parquetWriter struct {
 	*parquetfile.Writer
-	l layout
+	l    layout
+	note func(format string, args ...any)
 }
 
 func newParquet(w io.Writer, s *Source, l layout) (Writer, error) {
@@ -149,12 +150,20 @@ func newParquet(w io.Writer, s *Source, l layout) (Writer, error) {
 		columns[i] = parquetfile.Column{Name: name, Keep: source != nil}
 	}
 	for _, at := range l.places {
-		columns[at].Keep = false
+		columns[at].Keep, columns[at].Type = false, l.of[at].Type
 	}
-	return &parquetWriter{parquetfile.NewWriter(w, source, columns, s.dir), l}, nil
+	return &parquetWriter{parquetfile.NewWriter(w, source, columns, s.dir), l, s.Note}, nil
 }
 
 func (p *parquetWriter) Write(row Row, values []string) error {
 	blank, _ := row.raw.(blankCells)
 	return p.Writer.Write(parquetfile.Row{Cells: p.l.cells(row, values), Blank: blank})
+}
+
+// Close implements Writer.
+func (p *parquetWriter) Close() error {
+	for _, name := range p.Untyped() {
+		p.note("the column %.100q is written as text, because one of its values does not fit its type", name)
+	}
+	return p.Writer.Close()
 }

@@ -278,8 +278,20 @@ func unread(path, what string, err error) error {
 // Added is a column that a Writer fills. One whose name the table has is replaced.
 type Added struct {
 	Name string
-	Bare bool // its values are JSON numbers or booleans, not texts
+	Bare bool // Its values are JSON, such as numbers or booleans, and not texts.
+	Type Type // of its values, if they have only one
 }
+
+// Type is the type of an added column. The zero value is a text, or any JSON if the column is Bare.
+type Type = parquetfile.Type
+
+// The types besides text.
+const (
+	Integer = parquetfile.Integer
+	Number  = parquetfile.Number
+	Boolean = parquetfile.Boolean
+	Date    = parquetfile.Date
+)
 
 // Writer writes the rows of a Source with the values of added columns. Close completes the file.
 type Writer interface {
@@ -299,7 +311,7 @@ type layout struct {
 	names  []string // of all columns
 	places []int    // of each added column
 	added  []Added
-	isBare []bool // for each column
+	of     []Added // for each column; zero if it is not added
 }
 
 func layoutOf(columns []string, added []Added) layout {
@@ -316,9 +328,9 @@ func layoutOf(columns []string, added []Added) layout {
 		}
 		l.places = append(l.places, at)
 	}
-	l.isBare = make([]bool, len(l.names))
+	l.of = make([]Added, len(l.names))
 	for i, at := range l.places {
-		l.isBare[at] = added[i].Bare
+		l.of[at] = added[i]
 	}
 	return l
 }
@@ -331,11 +343,6 @@ func (l *layout) cells(row Row, values []string) []string {
 		cells[at] = values[i]
 	}
 	return cells
-}
-
-// bare tells whether the values of a column are numbers or booleans.
-func (l *layout) bare(column int) bool {
-	return l.isBare[column]
 }
 
 // Create returns a writer to w for the rows of s. columns are all that its rows have.

@@ -3,11 +3,11 @@ package tablefile
 import (
 	"io"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/parquetfile"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile/xlsx"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -55,7 +55,7 @@ func (w *workbook) plan(s *Source, name string, l layout) (*xlsx.Plan, error) {
 		if at >= len(w.names) {
 			at = -1
 		}
-		columns[i] = xlsx.Column{Name: l.added[i].Name, Replaces: at}
+		columns[i] = xlsx.Column{Name: l.added[i].Name, Replaces: at, Dates: l.added[i].Type == Date}
 	}
 	return w.sheet.Plan(name, columns, s.Note)
 }
@@ -85,7 +85,7 @@ func editWorkbook(out io.Writer, s *Source, name string, l layout) (Writer, erro
 func (e *workbookEditor) Write(row Row, values []string) error {
 	cells := make([]xlsx.Value, len(values))
 	for i, at := range e.l.places {
-		cells[i] = answerCell(values[i], e.l.added[i].Bare)
+		cells[i] = answerCell(values[i], e.l.added[i])
 		cells[i].Keep = at < len(row.Cells) && row.Cells[at] == values[i]
 	}
 	return e.Editor.Write(row.raw.(int), cells)
@@ -99,7 +99,13 @@ type workbookWriter struct {
 }
 
 func newWorkbook(out io.Writer, s *Source, name string, l layout) (Writer, error) {
-	writer, err := xlsx.Create(out, name, s.Note)
+	var dates []int
+	for at, a := range l.of {
+		if a.Type == Date {
+			dates = append(dates, at)
+		}
+	}
+	writer, err := xlsx.Create(out, name, s.Note, dates...)
 	if err != nil {
 		return nil, err
 	}
@@ -113,23 +119,23 @@ func newWorkbook(out io.Writer, s *Source, name string, l layout) (Writer, error
 // Write implements Writer.
 func (w *workbookWriter) Write(row Row, values []string) error {
 	for i, text := range w.l.cells(row, values) {
-		if w.cells[i] = answerCell(text, w.l.bare(i)); isPlainNumber(text) {
+		if w.cells[i] = answerCell(text, w.l.of[i]); isPlainNumber(text) {
 			w.cells[i].Type = xlsx.Number
 		}
 	}
 	return w.Writer.Write(w.cells)
 }
 
-var jsonNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$`)
-
 // answerCell returns the cell for an answer. A number with more digits than Excel keeps is a text.
-func answerCell(text string, bare bool) xlsx.Value {
+func answerCell(text string, a Added) xlsx.Value {
 	v := xlsx.Value{Text: text}
 	switch {
-	case !bare:
+	case a.Type == Date:
+		v.Type = xlsx.Date
+	case !a.Bare:
 	case text == "true" || text == "false":
 		v.Type = xlsx.Boolean
-	case fewDigits(text) && jsonNumber.MatchString(text):
+	case fewDigits(text) && parquetfile.IsNumber(text):
 		if n, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(n) < 1e308 {
 			v.Type = xlsx.Number
 		}

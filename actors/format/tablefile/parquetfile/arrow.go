@@ -41,10 +41,12 @@ const (
 
 	dictionaryIndexType = 1
 
-	durationUnit  = 0
-	timestampZone = 1
-	integerBits   = 0
-	integerSigned = 1
+	durationUnit   = 0
+	timestampZone  = 1
+	integerBits    = 0
+	integerSigned  = 1
+	floatPrecision = 0
+	dateUnit       = 0
 )
 
 // Members of Arrow's unions MessageHeader and Type.
@@ -52,7 +54,10 @@ const (
 	arrowSchemaHeader = 1
 
 	arrowInteger   = 2
+	arrowFloat     = 3
 	arrowText      = 5
+	arrowBoolean   = 6
+	arrowDate      = 8
 	arrowTime      = 9
 	arrowTimestamp = 10
 	arrowDuration  = 18
@@ -264,7 +269,17 @@ func widenCategories(fields []arrowTable) {
 func buildArrowField(b *flatbuffers.Builder, c change) flatbuffers.UOffsetT {
 	name, children, kind := b.CreateString(c.name), b.CreateVectorOfTables(nil), byte(arrowText)
 	b.StartObject(integerSigned + 1)
-	if c.integer {
+	const double, days, milliseconds = 2, 0, 1
+	switch c.typ {
+	case Number:
+		kind = arrowFloat
+		b.PrependInt16Slot(floatPrecision, double, 0)
+	case Boolean:
+		kind = arrowBoolean
+	case Date:
+		kind = arrowDate
+		b.PrependInt16Slot(dateUnit, days, milliseconds)
+	case Integer, partitionInteger:
 		kind = arrowInteger
 		b.PrependInt32Slot(integerBits, 64, 0)
 		b.PrependBoolSlot(integerSigned, true, false)

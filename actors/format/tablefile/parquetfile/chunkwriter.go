@@ -137,8 +137,10 @@ func (w *chunkWriter) endPage() (err error) {
 
 // finish writes the chunk and returns its ColumnMetaData. The writer is then empty again.
 func (w *chunkWriter) finish(out *output) (record, error) {
-	if err := w.endPage(); err != nil {
-		return nil, err
+	if w.entries > 0 || len(w.extents) == 0 {
+		if err := w.endPage(); err != nil {
+			return nil, err
+		}
 	}
 	metadata := record{
 		{columnType, i32(w.leaf.physical)}, {columnEncodings, listOf(i32(encodingPlain), i32(encodingRLE))},
@@ -151,8 +153,17 @@ func (w *chunkWriter) finish(out *output) (record, error) {
 			return nil, err
 		}
 	}
-	*w = chunkWriter{leaf: w.leaf, codec: w.codec, spool: w.spool, pageBytes: w.pageBytes, values: w.values}
+	w.reset()
 	return metadata, nil
+}
+
+func (w *chunkWriter) reset() {
+	*w = chunkWriter{leaf: w.leaf, codec: w.codec, spool: w.spool, pageBytes: w.pageBytes, values: w.values}
+}
+
+// chunkOf returns the ColumnChunk for a ColumnMetaData.
+func chunkOf(metadata record) value {
+	return record{{chunkOffset, i64(0)}, {chunkMetadata, metadata.encode()}}.encode()
 }
 
 func pathOf(leaf *node) value {

@@ -169,5 +169,6 @@ const (
 // What a new column declares: a ConvertedType for older readers, and a member of ColumnOrder.
 const (
 	convertedUTF8 = 0
+	convertedDate = 6
 	orderByType   = 1
 )

@@ -25,7 +25,7 @@ type edit struct {
 type change struct {
 	position int
 	name     string
-	integer  bool // otherwise it is a text
+	typ      Type
 }
 
 // Keys of the metadata of pandas and of GeoParquet.
@@ -74,13 +74,6 @@ func (e *edit) keyValues(stored value) value {
 	return pairs.encode()
 }
 
-func (c change) pick(ifText, ifInteger string) string {
-	if c.integer {
-		return ifInteger
-	}
-	return ifText
-}
-
 // textLabels has the types of column labels that can hold any name. fastparquet calls all labels
 // "mixed-integer".
 var textLabels = []string{"unicode", "string", "object", "bytes", "mixed", "mixed-integer"}
@@ -126,7 +119,7 @@ func (e *edit) pandas(stored []byte) []byte {
 			}
 		}
 		return fmt.Appendf(nil, `{"name":%s,"field_name":%s,"pandas_type":%q,"numpy_type":%q,"metadata":null}`,
-			label, name, c.pick("unicode", "int64"), c.pick("object", "int64"))
+			label, name, typeNames[c.typ].pandas, typeNames[c.typ].numpy)
 	})
 }
 
@@ -148,7 +141,7 @@ func applyPandasTypes(stored []byte, fields []*node, converters []converter) {
 
 func (e *edit) spark(stored []byte) []byte {
 	return e.editFields(stored, "fields", "name", func(c change, _ []byte) []byte {
-		return fmt.Appendf(nil, `{"name":%s,"type":%q,"nullable":true,"metadata":{}}`, appendQuoted(nil, c.name), c.pick("string", "long"))
+		return fmt.Appendf(nil, `{"name":%s,"type":%q,"nullable":true,"metadata":{}}`, appendQuoted(nil, c.name), typeNames[c.typ].spark)
 	})
 }
 
@@ -160,7 +153,7 @@ func (e *edit) avro(stored []byte) []byte {
 		return nil
 	}
 	return e.editFields(stored, "fields", "name", func(c change, _ []byte) []byte {
-		return fmt.Appendf(nil, `{"name":%q,"type":["null",%q],"default":null}`, c.name, c.pick("string", "long"))
+		return fmt.Appendf(nil, `{"name":%q,"type":["null",%s],"default":null}`, c.name, typeNames[c.typ].avro)
 	})
 }
 
@@ -171,7 +164,7 @@ func (e *edit) huggingFace(stored []byte) []byte {
 		return stored
 	}
 	for _, c := range e.changes {
-		features = setMember(features, c.name, fmt.Sprintf(`{"dtype":%q,"_type":"Value"}`, c.pick("string", "int64")))
+		features = setMember(features, c.name, fmt.Sprintf(`{"dtype":%q,"_type":"Value"}`, typeNames[c.typ].arrow))
 	}
 	return setMember(stored, "info", string(setMember(info, "features", string(features))))
 }

@@ -7,14 +7,14 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // Column is a column of an output.
 type Column struct {
 	Name string
-	Keep bool // It is the column of the source at the same position. Otherwise it is a text.
+	Keep bool // It is the column of the source at the same position.
+	Type Type // of a column that is not kept
 }
 
 // groupBytesMax ends a row group of a table that has no Parquet source, in bytes of text.
@@ -26,6 +26,7 @@ type Writer struct {
 	buffered   *bufio.Writer
 	out        output
 	spool      spool
+	textSpool  spool       // for each textCopy
 	source     *table      // may be nil
 	converters []converter // of the source
 	columns    []outputColumn
@@ -44,6 +45,7 @@ type Writer struct {
 type outputColumn struct {
 	kept   *node
 	writer *chunkWriter
+	texts  *textCopy // nil unless Column.Type is set
 }
 
 // CheckWritable refuses a folder whose parts cannot be written as one Parquet file.
@@ -60,7 +62,7 @@ func (r *Reader) CheckWritable() error {
 // dir is for temporary files.
 func NewWriter(w io.Writer, source *Reader, columns []Column, dir string) *Writer {
 	p := &Writer{buffered: bufio.NewWriter(w), spool: spool{dir: dir, memoryMax: spoolBytesMax}}
-	p.out.w = p.buffered
+	p.out.w, p.textSpool = p.buffered, p.spool
 	var names []string
 	if source != nil {
 		p.source, p.cursor, names = source.table, groupCursor{table: source.table}, source.Columns()
@@ -76,12 +78,19 @@ func NewWriter(w io.Writer, source *Reader, columns []Column, dir string) *Write
 		leaf := &node{name: c.Name, parent: root, repetition: optional, def: 1, physical: typeByteArray}
 		if c.Keep && i < len(names) {
 			if leaf.name = names[i]; p.source.partitions[i-p.edit.fields].integer {
-				leaf.physical = typeInt64
+				c.Type = partitionInteger
 			}
 		}
 		leaf.name = strings.ToValidUTF8(leaf.name, "\uFFFD")
-		p.columns = append(p.columns, outputColumn{writer: p.newChunkWriter(leaf, len(columns))})
-		p.edit.changes = append(p.edit.changes, change{position: i, name: leaf.name, integer: leaf.physical == typeInt64})
+		column := outputColumn{writer: p.newChunkWriter(leaf, len(columns))}
+		if c.Type != Text && c.Type != partitionInteger {
+			textLeaf := *leaf
+			column.texts = &textCopy{open: p.newChunkWriter(&textLeaf, len(columns))}
+			column.texts.open.spool = &p.textSpool
+		}
+		leaf.physical = typeNames[c.Type].physical
+		p.columns = append(p.columns, column)
+		p.edit.changes = append(p.edit.changes, change{position: i, name: leaf.name, typ: c.Type})
 	}
 	if source != nil {
 		if _, _, changed := p.edit.pandasLabels(p.source.first.keyValue(pandasKey)); changed {
@@ -113,21 +122,9 @@ func (w *Writer) write(row Row) (err error) {
 		}
 	}
 	for _, c := range w.edit.changes {
-		cell, def := row.Cells[c.position], 1
+		cell := row.Cells[c.position]
 		_, blank := slices.BinarySearch(row.Blank, c.position)
-		switch {
-		case cell == "" && !blank:
-			def = 0
-		case c.integer:
-			n, err := strconv.ParseInt(cell, 10, 64)
-			if err != nil {
-				return err
-			}
-			w.value = binary.LittleEndian.AppendUint64(w.value[:0], uint64(n))
-		default:
-			w.value = append(w.value[:0], strings.ToValidUTF8(cell, "\uFFFD")...)
-		}
-		if err := w.columns[c.position].writer.add(0, def, w.value); err != nil {
+		if err := w.add(&w.columns[c.position], c.typ, cell, blank); err != nil {
 			return err
 		}
 		w.bytes += len(cell) + 4
@@ -138,10 +135,35 @@ func (w *Writer) write(row Row) (err error) {
 	return nil
 }
 
+// add adds a cell to a column. An empty cell is null, unless it is a blank text of the source.
+func (w *Writer) add(c *outputColumn, t Type, cell string, blank bool) error {
+	def := 1
+	if cell == "" && (!blank || t != Text) {
+		def = 0
+	}
+	if c.texts != nil {
+		w.value, _ = Text.appendValue(w.value[:0], cell)
+		if err := c.texts.open.add(0, def, w.value); err != nil {
+			return err
+		}
+	}
+	var fits bool
+	if w.value, fits = t.appendValue(w.value[:0], cell); !fits && def == 1 {
+		if c.texts == nil {
+			return refused("do not change it until the command has ended", "the table changed while it was read")
+		}
+		c.texts.needed, def = true, 0
+	}
+	return c.writer.add(0, def, w.value)
+}
+
 // Close completes the file, which may have fewer rows than the source.
 func (w *Writer) Close() error {
 	if w.err == nil && w.rows > 0 {
 		w.err = w.endGroup()
+	}
+	if w.err == nil {
+		w.err = w.useTextCopies()
 	}
 	if w.err == nil {
 		footer := w.footer().encode().raw
@@ -150,7 +172,7 @@ func (w *Writer) Close() error {
 	if w.err == nil {
 		w.err = w.buffered.Flush()
 	}
-	return cmp.Or(w.err, errors.Join(w.cursor.close(), w.spool.close()))
+	return cmp.Or(w.err, errors.Join(w.cursor.close(), w.spool.close(), w.textSpool.close()))
 }
 
 func (w *Writer) endGroup() error {
@@ -158,10 +180,15 @@ func (w *Writer) endGroup() error {
 	start, size := w.out.offset, int64(0)
 	add := func(metadata record, err error) error {
 		size += metadata.get(columnBytes).int()
-		chunks.push(record{{chunkOffset, i64(0)}, {chunkMetadata, metadata.encode()}}.encode())
+		chunks.push(chunkOf(metadata))
 		return err
 	}
 	for _, c := range w.columns {
+		if c.texts != nil {
+			if err := c.texts.endGroup(); err != nil {
+				return err
+			}
+		}
 		if c.kept == nil {
 			if err := add(c.writer.finish(&w.out)); err != nil {
 				return err
@@ -295,7 +322,10 @@ func (w *Writer) footer() record {
 		if c.kept == nil {
 			leaf := c.writer.leaf
 			e := record{{elementType, i32(leaf.physical)}, {elementRepetition, i32(optional)}, {elementName, text(leaf.name)}}
-			if leaf.physical == typeByteArray {
+			switch leaf.physical {
+			case typeInt32:
+				e = append(e, field{elementConverted, i32(convertedDate)}, field{elementLogical, record{{logicalDate, empty}}.encode()})
+			case typeByteArray:
 				e = append(e, field{elementConverted, i32(convertedUTF8)}, field{elementLogical, record{{logicalString, empty}}.encode()})
 			}
 			elements.push(e.encode())

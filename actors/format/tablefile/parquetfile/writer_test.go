@@ -46,7 +46,7 @@ func TestOutputThatEndsInsideARowGroupKeepsTheCategories(t *testing.T) {
 }
 
 func TestJSONSchemasGetTheNewColumns(t *testing.T) {
-	e := &edit{rows: 2, sourceRows: 16, changes: []change{{name: "a"}, {name: "n", integer: true}}}
+	e := &edit{rows: 2, sourceRows: 16, changes: []change{{name: "a"}, {name: "n", typ: partitionInteger}}}
 	const pandasColumns = `"columns": [{"name":"a","field_name":"a","pandas_type":"unicode","numpy_type":"object","metadata":null}, ` +
 		`{"name":"n","field_name":"n","pandas_type":"int64","numpy_type":"int64","metadata":null}]`
 	for _, c := range []struct{ key, stored, want string }{

@@ -27,6 +27,7 @@ type Book struct {
 	*Archive
 	workbook     *zip.File
 	calcChain    *zip.File
+	styles       *zip.File
 	contentType  string // of the workbook part
 	macros       bool
 	date1904     bool
@@ -72,7 +73,8 @@ func Open(a *Archive) (*Book, error) {
 	}); err != nil {
 		return nil, err
 	}
-	if err := b.readFormats(a.related(relations, "styles", "xl/styles.xml")); err != nil {
+	b.styles = a.related(relations, "styles", "xl/styles.xml")
+	if err := b.readFormats(b.styles); err != nil {
 		return nil, err
 	}
 	return b, b.readSharedTexts(a.related(relations, "sharedStrings", "xl/sharedStrings.xml"))

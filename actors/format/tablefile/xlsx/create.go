@@ -37,7 +37,8 @@ func fixedParts(k kind) [][2]string {
 			`<fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills>` +
 			`<borders count="1"><border><left/><right/><top/><bottom/><diagonal/></border></borders>` +
 			`<cellStyleXfs count="1"><xf numFmtId="0" fontId="0" fillId="0" borderId="0"/></cellStyleXfs>` +
-			`<cellXfs count="1"><xf numFmtId="0" fontId="0" fillId="0" borderId="0" xfId="0"/></cellXfs>` +
+			`<cellXfs count="2"><xf numFmtId="0" fontId="0" fillId="0" borderId="0" xfId="0"/>` +
+			fmt.Sprintf(dateStyleTag, "") + `</cellXfs>` +
 			`<cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>`},
 	}
 }
@@ -52,11 +53,16 @@ type Writer struct {
 }
 
 // Create starts a workbook of the kind that fits the extension of a name; the default is .xlsx.
-func Create(w io.Writer, name string, note Notef) (*Writer, error) {
+// dateColumns are the ascending positions of the columns with dates.
+func Create(w io.Writer, name string, note Notef, dateColumns ...int) (*Writer, error) {
+	start := `<worksheet` + mainNamespace + `>`
+	if len(dateColumns) > 0 {
+		start += "<cols>" + string(appendDateWidths(nil, "", dateColumns)) + "</cols>"
+	}
 	z := zip.NewWriter(w)
 	k, _ := kindOfName(name)
 	var part io.Writer
-	for _, p := range append(fixedParts(k), [2]string{"xl/worksheets/sheet1.xml", `<worksheet` + mainNamespace + `><sheetData>`}) {
+	for _, p := range append(fixedParts(k), [2]string{"xl/worksheets/sheet1.xml", start + `<sheetData>`}) {
 		var err error
 		if part, err = z.Create(p[0]); err != nil {
 			return nil, err
@@ -85,8 +91,12 @@ func (w *Writer) Write(values []Value) error {
 	}
 	w.xml = fmt.Appendf(w.xml[:0], `<row r="%d">`, w.row)
 	for column, v := range values {
+		style := 0
+		if v.Type == Date {
+			v, style = dateCell(v, false, 0, newDateStyle)
+		}
 		if v.Text != "" {
-			w.xml = w.appendCell(w.xml, w.row, column, 0, v)
+			w.xml = w.appendCell(w.xml, w.row, column, style, v)
 		}
 	}
 	w.xml = append(w.xml, "</row>"...)

@@ -20,6 +20,7 @@ type Editor struct {
 	in    *rowParser
 	out   *bufio.Writer
 	xml   []byte
+	sized int   // the last column with a width so far, from 1
 	err   error // of the output
 }
 
@@ -83,6 +84,7 @@ func (e *Editor) copyThrough(row int, values []Value) {
 	in := e.in
 	for e.err == nil && in.number < row && in.next() {
 		if !in.atRow() {
+			_, _ = e.out.Write(e.dateWidths(in.scanner)) // The next write returns the error.
 			_, e.err = e.out.Write(e.plan.sheetToken(in.scanner))
 			continue
 		}
@@ -144,6 +146,13 @@ func (e *Editor) editRow(tagLength int, values []Value) {
 		}
 		if f := in.book.format(style); v.Type == Number && (f.kind != plainNumber || f.percent) {
 			style = 0 // The old format would display the number as something else.
+		}
+		if v.Type == Date {
+			dateStyle := e.plan.dateStyle()
+			if in.book.format(style).kind == date {
+				dateStyle = cmp.Or(style, dateStyle)
+			}
+			v, style = dateCell(v, in.book.date1904, style, dateStyle)
 		}
 		if in.number == e.plan.sheet.HeaderRow && (style == 0 || !exists && leftStyle != 0) {
 			style = leftStyle

@@ -73,6 +73,8 @@ func (p *Plan) rewriterFor(part *zip.File) rewriter {
 	switch {
 	case p.table != nil && part == p.table.part:
 		return p.tableToken
+	case part == b.styles && p.dateStyle() > 0:
+		return p.stylesToken
 	case part == b.workbook && (p.filter || p.replaces):
 		return p.workbookRewriter()
 	case part == b.part(contentTypesPart) && (dropsCalcChain || p.contentType != b.contentType):

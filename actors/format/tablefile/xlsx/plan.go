@@ -9,6 +9,7 @@ import (
 
 // Column is a column that an edit fills.
 type Column struct {
+	Dates    bool // It gets values of the type Date.
 	Name     string
 	Replaces int // the column of the sheet, or -1 for a new column
 }

@@ -17,6 +17,7 @@ const (
 	Text    Type = iota
 	Number       // in decimal notation
 	Boolean      // "true" or "false"
+	Date         // like 2026-01-31; any other text stays a text
 )
 
 // Value is the content of a cell that is written. The zero value is an empty cell.
