@@ -120,6 +120,57 @@ test('a dropped CSV file becomes a table with answers', async () => {
   assert.match(text, /José;Zürich;Hello José/);
 });
 
+/**
+ * Starts a job whose second question names the column of the first.
+ * @param {string[]} words
+ * @param {boolean} [fresh]
+ * @returns {Promise<string>} the id of its batch
+ */
+async function startChain(words, fresh = false) {
+  await open('#/batches');
+  await page.setInputFiles('#table-file', { name: 'words.csv', mimeType: 'text/csv', buffer: Buffer.from(`Word\n${words.join('\n')}\n`) });
+  await page.getByLabel('Column', { exact: true }).fill('first');
+  await page.getByLabel('Question about each row').fill('{Word} one');
+  await page.getByRole('button', { name: 'Add another column' }).click();
+  await page.getByLabel('Column', { exact: true }).last().fill('second');
+  await page.getByLabel('Question about each row').last().fill('two ');
+  await page.getByRole('button', { name: 'first', exact: true }).click();
+  await page.getByLabel('Ask again').setChecked(fresh);
+  await page.getByRole('button', { name: 'Start for all rows' }).click();
+  await page.waitForURL(/batches\/batch_/);
+  return page.url().replace(/.*\//, '');
+}
+
+test('a table job chains columns, reuses answers and retries rows', async () => {
+  /** @param {string} id */
+  const asked = async (id) => {
+    await shows('100 % of 2 rows');
+    await shows('second: two good one');
+    return (await api('GET', `batches/${id}`)).job.plan.new;
+  };
+  assert.equal(await asked(await startChain(['good', 'fine'])), 4);
+  assert.equal(await asked(await startChain(['good', 'fine'])), 0);
+  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'CSV' }).click()]);
+  assert.match(readFileSync(await download.path(), 'utf8'), /fine,fine one,two fine one/);
+  assert.equal(await asked(await startChain(['good', 'fine'], true)), 4);
+
+  const id = await startChain(['good', 'fine', 'bad']);
+  await shows('100 % of 3 rows, 1 failed');
+  await page.getByRole('button', { name: 'Retry failed…' }).click();
+  await page.getByRole('heading', { name: 'Retry 1 rows?' }).waitFor();
+  await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();
+  await page.getByRole('link', { name: id, exact: true }).waitFor();
+  await shows('100 % of 3 rows, 1 failed');
+  await page.screenshot({ path: `${given.shots}/job.png` });
+});
+
+test('a job that has paused itself says why', async () => {
+  const id = await startChain(Array.from({ length: 300 }, (_, i) => `bad ${i}`));
+  await page.getByRole('status').filter({ hasText: 'the engine refuses <b>this</b> prompt' }).waitFor();
+  await page.screenshot({ path: `${given.shots}/job-paused.png` });
+  await api('POST', `batches/${id}/cancel`);
+});
+
 test('a prompt is answered in the playground', async () => {
   await open('#/playground');
   await page.getByLabel('Prompt').fill('# Title\n\n- one\n- two');

@@ -1,6 +1,10 @@
 // A schedule as the API has it, and as a form has it.
 
-/** @typedef {{ name: string, cron: string, zone?: string, task: Record<string, unknown>, overlap?: string, catch_up?: string, catch_up_max?: number, start?: string, end?: string, jitter?: string }} Plan */
+/**
+ * @typedef {{ name: string, cron: string, zone?: string, task: Record<string, unknown>,
+ *   job?: { recipe: string }, overlap?: string, catch_up?: string, catch_up_max?: number,
+ *   start?: string, end?: string, jitter?: string }} Plan A plan with a job has no task.
+ */
 
 /** @type {[cron: string, text: string][]} expressions that people need most, and how they read */
 export const usual = [['*/5 * * * *', 'Every 5 minutes'], ['@hourly', 'Every hour'], ['0 9 * * *', 'Every day at 9:00'], ['0 9 * * 1-5', 'Monday to Friday at 9:00'], ['0 9 * * 1', 'Every Monday at 9:00'], ['0 9 1 * *', 'On the first day of each month at 9:00']];

@@ -6,11 +6,12 @@ import { compact, cost, count, duration, state, when } from '../lib/format.js';
 import { poll } from '../lib/live.js';
 import { facts, heading, section } from '../lib/page.js';
 import { go, to } from '../lib/route.js';
+import { jobRows, rowStates } from '../lib/job.js';
 import { may } from '../lib/session.js';
 import { dataTable } from '../parts/data-table.js';
 import { ask, say } from '../parts/dialog.js';
 import { copyButton, empty, loading, trouble } from '../parts/notice.js';
-import { ended, nameOf, progressOf } from './batches.js';
+import { ended, nameOf, progressOf, rowProgress } from './batches.js';
 
 /** @typedef {import('./batches.js').Batch} Batch */
 /** @typedef {import('../lib/api.js').Problem} Problem */
@@ -45,11 +46,15 @@ export class BatchView extends HTMLElement {
   /** @type {Result[]} */
   #results = [];
   #grouped = -1;
+  /** @type {{ answered: number, warning: number, pending: number, failed: number } | undefined} */
+  #rowCounts;
+  #countAfter = 0; // Counting reads the whole table, so a large one is counted less often.
+  #lastRow = 0;
   #table = dataTable({
     label: 'Rows', key: (/** @type {Result} */ r) => r.task_id, link: (r) => ['tasks', r.task_id], columns: [
       { title: 'Row', cell: (r) => h('span', { title: r.custom_id }, r.custom_id || r.task_id) },
       { title: 'State', cell: (r) => [state(r.state), r.warning && h('span', { class: 'faint', title: r.warning }, ' with a warning')] },
-      { title: 'Prompt', cell: (r) => h('span', { title: r.prompt }, r.prompt ?? ''), class: 'long wide-only' },
+      { title: 'Input', cell: (r) => h('span', { title: r.prompt }, r.prompt ?? ''), class: 'long wide-only' },
       { title: 'Answer or error', cell: (r) => h('span', { title: answerOf(r) }, answerOf(r)), class: 'long' },
     ],
   });
@@ -72,7 +77,6 @@ export class BatchView extends HTMLElement {
       if (this.#batch || !problem) this.#stale(problem);
       else this.replaceChildren(trouble(problem));
     });
-    void this.#load();
   }
 
   /** @param {AbortSignal} signal */
@@ -83,10 +87,20 @@ export class BatchView extends HTMLElement {
     const b = await get(at('batches', this.#id), {}, signal);
     const done = b.request_counts.completed + b.request_counts.failed;
     this.#seen = [...this.#seen, { at: Date.now(), done }].slice(-15);
+    if (b.job?.plan && (ended(b) || Date.now() >= this.#countAfter)) {
+      const began = Date.now();
+      this.#rowCounts = (await get(`${at('batches', b.id)}/rows`, { limit: 0, counts: true }, signal)).counts;
+      this.#countAfter = Date.now() + 10 * (Date.now() - began);
+    }
     this.#batch = b;
     this.#draw(b);
+    if (!before && b.job) {
+      this.#table.link = undefined; // A row of a job is not a task.
+      this.#only.replaceChildren(...rowStates.map(([value, text]) => h('option', { value }, text)));
+      this.#search.placeholder = 'Text in cells and answers';
+    }
     const first = before && before.request_counts.completed + before.request_counts.failed < pageSize && done !== before.request_counts.completed + before.request_counts.failed;
-    if (first || (before && ended(b))) void this.#load();
+    if (first || !before || ended(b) || (b.job?.plan && !before.job?.plan)) void this.#load();
     if (b.request_counts.failed !== this.#grouped) void this.#group(b.request_counts.failed);
   }
 
@@ -97,11 +111,14 @@ export class BatchView extends HTMLElement {
     const old = this.#seen[0] ?? { at: Date.now(), done };
     const rate = (done - old.done) / Math.max(1, (Date.now() - old.at) / 1000);
     const u = b.usage;
+    const [rows, total, unit] = [this.#rowCounts, b.job?.plan?.rows ?? 0, b.job ? 'questions' : 'rows'];
+    const failed = rows?.failed ?? c.failed;
     /** @type {[string, any][]} */
     const pairs = [
-      ['Progress', [...progressOf(b), c.failed ? `, ${count(c.failed)} failed` : '']],
+      ['Progress', [...(rows ? rowProgress(total - rows.pending, total) : progressOf(b)), failed ? `, ${count(failed)} failed` : '']],
       ['Rate', !ended(b) && rate > 0
-        && `${rate < 1 ? `${compact(rate * 60)} rows/min` : `${compact(rate)} rows/s`}, about ${duration((c.total - done) / rate)} left`],
+        && `${rate < 1 ? `${compact(rate * 60)} ${unit}/min` : `${compact(rate)} ${unit}/s`}, `
+          + `about ${duration((c.total - done) / rate)} left`],
       ['Tokens', u.input_tokens > 0 && `${count(u.input_tokens)} in, ${count(u.output_tokens)} out${!ended(b) && done ? `; about ${compact((u.input_tokens + u.output_tokens) * (c.total / done))} at the end` : ''}`],
       ['Cost', (u.cost ?? 0) > 0 && `${cost(u.cost ?? 0)}${!ended(b) && done ? `; about ${cost((u.cost ?? 0) * (c.total / done))} at the end` : ''}`],
       ['Created', when(b.created_at)], ['Ended', b.completed_at && when(b.completed_at)], ['Ends at the latest', !ended(b) && b.expires_at && when(b.expires_at)],
@@ -110,9 +127,12 @@ export class BatchView extends HTMLElement {
     fill(this.#title, heading([nameOf(b).replace(/^.*[\\/]/, ''), ' ', b.paused && !ended(b) ? state('paused') : state(b.status)], ...this.#buttons(b)));
     fill(this.#problems, b.errors?.data.length && h('div', { class: 'notice bad' },
       b.errors.data.slice(0, 10).map((e) => h('p', {}, `${e.line ? `Line ${e.line}: ` : ''}${e.message}`))),
+      b.pause_reason && b.paused && !ended(b)
+        && h('div', { class: 'notice bad', role: 'status' }, h('p', {}, b.pause_reason), h('p', {}, 'Resume the job, or cancel it.')),
       Boolean(b.warnings) && this.#warning(b.warnings ?? 0));
     fill(this.#facts, facts(pairs));
-    fill(this.#downloads, done > 0 && ['Download: ', formats.map(([format, text]) => h('a', { class: 'button', href: address(`${at('batches', b.id)}/content`, { format }), download: '' }, text ?? '')),
+    fill(this.#downloads, (done > 0 || total > 0) && ['Download: ', formats.map(([format, text]) =>
+      h('a', { class: 'button', href: address(`${at('batches', b.id)}/content`, { format }), download: '' }, text ?? '')),
       !ended(b) && h('span', { class: 'faint' }, 'with the answers so far')].flat());
   }
 
@@ -136,7 +156,7 @@ export class BatchView extends HTMLElement {
         say(err instanceof Error ? err.message : String(err));
       }
     };
-    const missing = b.request_counts.total - b.request_counts.completed;
+    const missing = this.#rowCounts?.failed ?? b.request_counts.total - b.request_counts.completed;
     if (ended(b)) {
       return [missing > 0 && h('button', { type: 'button', onclick: () => ask({ title: `Retry ${count(missing)} rows?`, text: 'A new batch asks again what did not complete.', action: 'Retry', act: async () => {
         const made = await send('POST', `${at('batches', b.id)}/retry`);
@@ -144,7 +164,9 @@ export class BatchView extends HTMLElement {
       } }) }, 'Retry failed…')];
     }
     return [b.paused ? h('button', { type: 'button', onclick: say1('resume') }, 'Resume') : h('button', { type: 'button', onclick: say1('pause') }, 'Pause'),
-      h('button', { type: 'button', onclick: () => ask({ title: `Cancel ${count(leftOf(this.#batch ?? b))} rows?`, text: 'Answers that exist are kept.', action: 'Cancel the batch', danger: true, act: say1('cancel') }) }, 'Cancel…')];
+      h('button', { type: 'button',
+        onclick: () => ask({ title: `Cancel ${count(this.#rowCounts?.pending ?? leftOf(this.#batch ?? b))} rows?`,
+        text: 'Answers that exist are kept.', action: 'Cancel the batch', danger: true, act: say1('cancel') }) }, 'Cancel…')];
   }
 
   /** Groups failures by their reason. @param {number} failed */
@@ -166,7 +188,8 @@ export class BatchView extends HTMLElement {
         groups.set(key, g);
       }
       const table = dataTable({ label: 'Failures by reason', key: (/** @type {{ text: string, count: number, example: string }} */ g) => g.example, columns: [
-        { title: 'Reason', cell: (g) => h('span', { title: g.text }, g.text), class: 'long' }, { title: 'Rows', cell: (g) => count(g.count), class: 'number' },
+        { title: 'Reason', cell: (g) => h('span', { title: g.text }, g.text), class: 'long' },
+        { title: this.#batch?.job ? 'Questions' : 'Rows', cell: (g) => count(g.count), class: 'number' },
         { title: 'Example', cell: (g) => h('a', { href: to('tasks', g.example) }, g.example) },
       ] });
       table.rows = [...groups.values()].sort((a, b) => b.count - a.count).slice(0, 10);
@@ -184,7 +207,10 @@ export class BatchView extends HTMLElement {
       /** @type {Result[]} */
       let page;
       let more = false;
-      if (text) {
+      if (this.#batch?.job) {
+        const found = await jobRows(this.#id, { after: next ? this.#lastRow : 0, limit: pageSize, state: only, search: text || undefined });
+        [page, more, this.#lastRow] = [found.rows, found.more, found.last];
+      } else if (text) {
         const found = await get('tasks', { batch: this.#id, text, state: only, limit: pageSize, within: '1s' });
         page = await Promise.all(found.tasks.map((/** @type {{ task_id: string }} */ t) => get(at('tasks', t.task_id))));
         more = found.partial;
@@ -202,7 +228,8 @@ export class BatchView extends HTMLElement {
       } else {
         this.#rows.replaceChildren(empty(text || only ? 'No row matches.' : 'No row has ended yet.'));
       }
-      this.#more.replaceChildren(...(more ? [text ? h('span', { class: 'faint' }, 'Not all rows were searched.') : h('button', { type: 'button', onclick: () => this.#load(true) }, 'Show more')] : []));
+      this.#more.replaceChildren(...(more ? [text && !this.#batch?.job ? h('span', { class: 'faint' }, 'Not all rows were searched.')
+        : h('button', { type: 'button', onclick: () => this.#load(true) }, 'Show more')] : []));
     } catch (err) {
       this.#rows.replaceChildren(trouble(err, () => this.#load()));
     }

@@ -21,7 +21,8 @@ import { NewBatch } from './new-batch.js';
  *   usage: { input_tokens: number, output_tokens: number, cost?: number },
  *   metadata?: Record<string, string> | null,
  *   errors?: { data: { message: string, line?: number | null }[] } | null, retry_of?: string,
- *   priority?: number, warnings?: number, table?: object,
+ *   priority?: number, warnings?: number, table?: object, pause_reason?: string,
+ *   job?: { plan?: { rows: number } },
  * }} Batch
  */
 
@@ -37,8 +38,15 @@ export const nameOf = (b) => b.metadata?.name || b.metadata?.table || b.id;
 export function progressOf(b) {
   const c = b.request_counts;
   const done = c.completed + c.failed;
+  if (b.job?.plan) { // A job counts only its new questions, and may have none.
+    return rowProgress(c.total ? b.job.plan.rows * (done / c.total) : b.job.plan.rows, b.job.plan.rows);
+  }
   return [h('progress', { value: done, max: c.total || 1, 'aria-label': 'Progress' }), ` ${percent(done, c.total)} of ${count(c.total)}`];
 }
+
+/** @param {number} done @param {number} rows */
+export const rowProgress = (done, rows) => [h('progress', { value: done, max: rows || 1, 'aria-label': 'Progress' }),
+  ` ${percent(done, rows)} of ${count(rows)} rows`];
 
 class Batches extends Page {
   #list = h('div', {}, loading());

@@ -30,6 +30,10 @@ export class NewBatch extends HTMLElement {
   #table = h('div', {}, loading());
   #questions = h('div');
   #model = modelSelect();
+  #fresh = h('input', { type: 'checkbox' });
+  #names = h('p', { class: 'names' });
+  /** @type {string[]} of the uploaded table */
+  #columns = [];
   #out = h('div', { 'aria-live': 'polite' });
   /** @type {HTMLTextAreaElement | undefined} where a click on a column inserts its name */
   #last;
@@ -101,13 +105,15 @@ export class NewBatch extends HTMLElement {
     const sheet = sheets.length > 1 && h('label', {}, h('span', {}, 'Sheet'),
       h('select', { onchange: (/** @type {Event} */ e) => this.#reopen({ sheet: /** @type {HTMLSelectElement} */ (e.target).value }) },
       sheets.map((s) => h('option', { value: s, selected: s === preview.sheet }, s))));
-    const names = h('p', { class: 'names' }, 'Insert a column: ', preview.columns.map((c) => h('button', { type: 'button', onclick: () => this.#insert(c) }, c)));
+    this.#columns = preview.columns;
     if (!this.#questions.children.length) this.#add(preview.columns[0] ?? '');
+    this.#offerNames();
     this.#buttons.replaceChildren(h('button', { type: 'button', onclick: () => this.#add('') }, 'Add another column'), h('label', { class: 'inline' }, h('span', {}, 'Model '), this.#model),
+      h('label', { class: 'inline' }, this.#fresh, h('span', {}, ' Ask again instead of reusing answers')),
       h('button', { type: 'button', onclick: () => this.#preview() }, `Preview ${sampleRows} answers`), h('button', { type: 'button', class: 'primary', onclick: () => this.#start(this.#spec()) }, 'Start for all rows'));
     const notes = preview.notes && h('div', { class: 'notice', role: 'status' }, preview.notes.map((note) => h('p', {}, `Note: ${note}`)));
     this.#table.replaceChildren(...[sheet, this.#options(preview.format), notes, section('First rows', null, rows),
-      section('New columns', null, names, this.#questions, this.#buttons), this.#out].filter((x) => x instanceof Node));
+      section('New columns', null, this.#names, this.#questions, this.#buttons), this.#out].filter((x) => x instanceof Node));
   }
 
   /** @param {string} column that the first question names */
@@ -116,8 +122,17 @@ export class NewBatch extends HTMLElement {
     question.addEventListener('focus', () => { this.#last = question; });
     const row = h('div', { class: 'question' }, h('label', {}, h('span', {}, 'Column'), h('input', { name: 'column', required: true, placeholder: 'country' })), h('label', {}, h('span', {}, 'Question about each row'), question),
       h('button', { type: 'button', class: 'quiet', 'aria-label': 'Remove this column', onclick: () => { if (this.#questions.children.length > 1) row.remove(); } }, 'Remove'));
+    row.querySelector('input')?.addEventListener('input', () => this.#offerNames());
+    row.querySelector('button')?.addEventListener('click', () => this.#offerNames());
     this.#questions.append(row);
     this.#last = question;
+  }
+
+  /** Offers the columns of the table, and those that the questions fill. */
+  #offerNames() {
+    const names = new Set([...this.#columns, ...this.#spec().table.questions.map((q) => q.column ?? '').filter(Boolean)]);
+    this.#names.replaceChildren('Insert a column: ',
+      ...[...names].map((name) => h('button', { type: 'button', onclick: () => this.#insert(name) }, name)));
   }
 
   /** @param {string} column */
@@ -128,10 +143,14 @@ export class NewBatch extends HTMLElement {
     area.focus();
   }
 
-  /** @returns {{ table: { questions: Question[], model?: string } & ReadOptions }} */
+  /**
+   * @returns {{ table: { questions: Question[], model?: string, reuse: boolean,
+   *   fresh?: boolean } & ReadOptions }}
+   */
   #spec() {
     const questions = [...this.#questions.children].map((row) => ({ column: /** @type {HTMLInputElement} */ (row.querySelector('input')).value.trim(), question: /** @type {HTMLTextAreaElement} */ (row.querySelector('textarea')).value }));
-    return { table: { questions, model: this.#model.value || undefined, ...this.#read } };
+    const fresh = this.#fresh.checked || undefined;
+    return { table: { questions, model: this.#model.value || undefined, reuse: true, fresh, ...this.#read } };
   }
 
   #complete() {

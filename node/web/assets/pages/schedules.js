@@ -13,7 +13,10 @@ import { command, empty, loading, trouble } from '../parts/notice.js';
 import { newSchedule } from '../parts/schedule-form.js';
 import { textView } from '../parts/text-view.js';
 
-/** @typedef {{ planned: string, task_id: string, by_hand?: boolean, error?: { kind: string, message: string } }} Run */
+/**
+ * @typedef {{ planned: string, task_id: string, batch_id?: string, by_hand?: boolean,
+ *   error?: { kind: string, message: string } }} Run
+ */
 /** @typedef {import('../lib/schedule.js').Plan & { status: string, created_at: string, upcoming: string[], waiting?: string, recent: Run[], fired: number, skipped: number, missed: number, failed: number }} Schedule */
 /** @typedef {{ task_id: string, state: string, created_at: string, ended_at?: string }} Task */
 
@@ -45,7 +48,7 @@ class Schedules extends AdminPage {
       { title: 'Planned', cell: (r) => when(r.planned) },
       { title: 'Result', cell: (r) => (r.error ? state('failed', 'refused') : r.task ? state(r.task.state) : 'submitted') },
       { title: 'Took', cell: (r) => (r.task?.ended_at ? duration((Date.parse(r.task.ended_at) - Date.parse(r.task.created_at)) / 1000) : ''), class: 'number' },
-      { title: 'Task', cell: (r) => (r.error ? r.error.message : h('a', { href: to('tasks', r.task_id) }, r.task_id)), class: 'wraps' },
+      { title: 'Task', cell: (r) => (r.error ? r.error.message : h('a', { href: linkOf(r) }, r.batch_id ?? r.task_id)), class: 'wraps' },
       { title: 'Started by', cell: (r) => (r.by_hand ? 'hand' : 'schedule') },
     ],
   });
@@ -91,7 +94,7 @@ class Schedules extends AdminPage {
       this.#body.replaceChildren(trouble(err), h('p', {}, h('a', { href: to('schedules') }, 'Show all schedules')));
       return;
     }
-    await Promise.all(s.recent.filter((r) => !r.error && !this.#tasks.get(r.task_id)?.ended_at).map(async (r) => {
+    await Promise.all(s.recent.filter((r) => !s.job && !r.error && !this.#tasks.get(r.task_id)?.ended_at).map(async (r) => {
       try {
         this.#tasks.set(r.task_id, await get(at('tasks', r.task_id), {}, signal));
       } catch (err) {
@@ -101,7 +104,9 @@ class Schedules extends AdminPage {
     this.#one = s;
     this.#offer(s);
     if (!this.#runs.isConnected) {
-      this.#body.replaceChildren(this.#about, section('Latest runs', h('a', { href: to('tasks', '', { 'metadata.schedule': s.name }) }, 'Show all tasks of this schedule'), this.#none, this.#runs), this.#task);
+      this.#body.replaceChildren(this.#about, section('Latest runs',
+        !s.job && h('a', { href: to('tasks', '', { 'metadata.schedule': s.name }) }, 'Show all tasks of this schedule'),
+        this.#none, this.#runs), this.#task);
     }
     /** @type {[string, unknown][]} */
     const pairs = [['State', stateOf(s)], ['Runs', `${s.cron}, ${s.zone}`], ['Next runs', s.status === 'active' && s.upcoming.map((t, i) => h('div', {}, local(t, s.zone), i === 0 && [' (', when(t), ')'])).flat()],
@@ -114,8 +119,8 @@ class Schedules extends AdminPage {
     this.#none.hidden = s.recent.length > 0;
     this.#runs.hidden = !s.recent.length;
     this.#runs.rows = s.recent.toReversed().map((r) => ({ ...r, task: this.#tasks.get(r.task_id) }));
-    const task = JSON.stringify(s.task, null, 2);
-    if (this.#task.dataset.shown !== task) this.#task.replaceChildren(textView('Task', task));
+    const task = JSON.stringify(s.job ?? s.task, null, 2);
+    if (this.#task.dataset.shown !== task) this.#task.replaceChildren(textView(s.job ? 'Job' : 'Task', task));
     this.#task.dataset.shown = task;
   }
 
@@ -125,7 +130,7 @@ class Schedules extends AdminPage {
     this.#actions.dataset.shown = s.status;
     const plain = (/** @type {HTMLButtonElement} */ b) => { b.classList.remove('quiet'); return b; };
     this.#actions.replaceChildren(...(may('submit') ? [plain(this.#run(s.name)), ...[this.#pause(s)].filter((b) => b !== null).map(plain),
-      h('button', { type: 'button', onclick: async () => {
+      h('button', { type: 'button', hidden: Boolean(s.job), onclick: async () => {
         const name = this.#one && await newSchedule(this.#one);
         if (name) go(to('schedules', name));
       } }, 'Copy…'), h('button', { type: 'button', onclick: () => this.#delete() }, 'Delete…')] : []), pauseButton());
@@ -156,11 +161,15 @@ class Schedules extends AdminPage {
 /** @param {Schedule} s */
 const stateOf = (s) => state({ active: 'completed', paused: 'cancelled' }[s.status] ?? 'cancelled', s.status === 'ended' ? 'ended: no further runs' : s.status);
 
+/** @param {Run} run */
+const linkOf = (run) => (run.batch_id ? to('batches', run.batch_id) : to('tasks', run.task_id));
+
 /** @param {Schedule} s */
 function latest(s) {
   const run = s.recent.at(-1);
   if (!run) return '–';
-  return run.error ? h('span', { class: 'state failed', title: run.error.message }, when(run.planned), ' refused') : h('a', { href: to('tasks', run.task_id) }, when(run.planned));
+  return run.error ? h('span', { class: 'state failed', title: run.error.message }, when(run.planned), ' refused')
+    : h('a', { href: linkOf(run) }, when(run.planned));
 }
 
 /** A time in the zone of the schedule. @param {string} t @param {string} [zone] */
