@@ -27,6 +27,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/admin/retention"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/batch/recipe"
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
@@ -91,6 +92,7 @@ type Node struct {
 	sinks     *sinkactor.Sinks
 	feeds     *feedactor.Feeds // sources
 	schedules *scheduleactor.Schedules
+	recipes   *recipe.Store
 	sweeper   *retention.Sweeper
 	revisions *settings.Settings // of the settings that change at run time
 	sys       *actors.System
@@ -310,7 +312,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.openRevisions(saved)
 	n.toolHost.Provide(n.svc, n.files, n.batches, n.fetcher, n.sys)
 	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper}
-	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind()); err != nil {
+	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.recipes.Kind(),
+		n.revisions.Kind()); err != nil {
 		return err
 	}
 	n.applying.Lock()
@@ -408,7 +411,9 @@ func (n *Node) open() error {
 	n.applying.Lock()
 	defer n.applying.Unlock()
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
-		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files}, Batches: tenantBatches{n.batches}}),
+		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files},
+			Batches: tenantBatches{n.batches}, Recipe: n.recipes.Table}),
+		api.WithRecipes(n.recipes),
 		api.WithNodes(n.nodes),
 		api.WithSinks(n.sinks), api.WithSources(n.feeds), api.WithLimited(n.meter.Tenants.Rejected), api.WithEngines(n.table), api.WithConfig(clusterConfig{n}), api.WithSchedules(n.schedules), api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc.Tally, n.sys.Quota.Spent, n.sys.Quota}), api.WithVersion(n.version), api.WithMetrics(n.reg, promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{Registry: n.reg})))
 	if err != nil {

@@ -80,6 +80,31 @@ func (l *Library) PutInner(ctx context.Context, key string, r io.Reader) (Info, 
 	return kept, err
 }
 
+// PutFirst stores a file under a key that no client can send. If an earlier call has completed the
+// file, PutFirst returns that file and does not read r. DeleteInner deletes it.
+func (l *Library) PutFirst(ctx context.Context, key string, o PutOptions, r io.Reader) (kept Info, err error) {
+	in, err := l.ReceiveOnce(ctx, o.Filename, innerKey(key))
+	if err != nil {
+		return Info{}, err
+	}
+	if in.there != nil {
+		return *in.there, nil
+	}
+	if err = in.Fill(ctx, r); err == nil {
+		kept, err = in.Keep(ctx, o)
+	}
+	if fault.KindOf(err) != fault.Conflict {
+		return kept, err
+	}
+	if kept, err = l.Get(ctx, in.ID()); fault.KindOf(err) != fault.NotFound { // A concurrent call has completed it.
+		return kept, err
+	}
+	if err := l.DeleteInner(ctx, key); err != nil {
+		return Info{}, err
+	}
+	return Info{}, fault.New(fault.Unavailable, "file.create", in.ID(), "a part of another version of the file is being deleted")
+}
+
 // innerKey is one that no header can have.
 func innerKey(key string) string { return "\x00" + key }
 

@@ -45,7 +45,8 @@ type Plan struct {
 	Name       string        `json:"name" doc:"Name of the schedule: 1 to 63 of a-z, 0-9, - and _; it starts with a letter or digit."`
 	Cron       string        `json:"cron" doc:"Five fields: minute, hour, day of month, month, day of week, like \"30 2 * * 1-5\"; or @hourly, @daily, @weekly, @monthly, @yearly."`
 	Zone       string        `json:"zone,omitempty" doc:"IANA name of the time zone. Empty: UTC."`
-	Task       *task.Spec    `json:"task" doc:"The task to submit, as in POST /v1/tasks, without task_id, deadline and not_before."`
+	Task       *task.Spec    `json:"task" required:"false" doc:"As in POST /v1/tasks, without task_id, deadline and not_before."`
+	Job        *Job          `json:"job,omitempty" doc:"A recipe to run on a table, instead of a task."`
 	Overlap    string        `json:"overlap,omitempty" enum:"skip,allow,queue" doc:"If the previous task is still running: skip this run (the default), allow both, or queue one run."`
 	CatchUp    string        `json:"catch_up,omitempty" enum:"once,skip,all" doc:"Runs that were missed while no node was available: once (the default) for one run in total, skip, or all."`
 	CatchUpMax int           `json:"catch_up_max,omitempty" doc:"With catch_up all: maximum number of missed runs. Empty: 100."`
@@ -105,6 +106,9 @@ func (p *Plan) Validate() error {
 		return bad("jitter", "is %v: use 0s to %v", time.Duration(p.Jitter), JitterMax)
 	case p.Start != nil && p.End != nil && !p.End.After(*p.Start):
 		return bad("end", "is not after start")
+	case p.Task != nil && p.Job != nil:
+		return bad("job", "is set together with task").WithRemedy("use one of them")
+	case p.Job != nil:
 	case p.Task == nil:
 		return bad("task", "is missing")
 	case p.Task.ID != "":
@@ -123,7 +127,12 @@ func (p *Plan) Validate() error {
 	if err != nil {
 		return err
 	}
-	if err := p.Task.Validate(); err != nil {
+	if p.Job != nil {
+		err = p.Job.validate()
+	} else {
+		err = p.Task.Validate()
+	}
+	if err != nil {
 		return err
 	}
 	if table.Next(time.Unix(0, 0)).IsZero() {

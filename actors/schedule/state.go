@@ -22,9 +22,10 @@ const recentMax = 10
 // Run is one time that fired.
 type Run struct {
 	Planned time.Time     `json:"planned"`
-	Task    string        `json:"task_id"`
+	Task    string        `json:"task_id" doc:"Id of the task. With a job, it only identifies the run."`
+	Batch   string        `json:"batch_id,omitempty" doc:"With a job: the batch, once it is created."`
 	ByHand  bool          `json:"by_hand,omitempty" doc:"Whether the run was started manually; planned is then the time of the request."`
-	Error   *task.Failure `json:"error,omitempty" doc:"Why the task could not be submitted."`
+	Error   *task.Failure `json:"error,omitempty" doc:"Why the task could not be submitted, or the job could not be started."`
 }
 
 // State is a schedule as its facts add up.
@@ -45,13 +46,14 @@ type State struct {
 
 // The events.
 const (
-	EventCreated   = "created"
-	EventDecided   = "decided"
-	EventSubmitted = "submitted"
-	EventRan       = "ran" // by hand
-	EventPaused    = "paused"
-	EventResumed   = "resumed"
-	EventDeleted   = "deleted"
+	EventCreated    = "created"
+	EventCreatedJob = "created_job" // A node that does not know jobs refuses this event.
+	EventDecided    = "decided"
+	EventSubmitted  = "submitted"
+	EventRan        = "ran" // by hand
+	EventPaused     = "paused"
+	EventResumed    = "resumed"
+	EventDeleted    = "deleted"
 )
 
 // Fact is one thing that happened to a schedule.
@@ -98,11 +100,11 @@ func (s State) Apply(f Fact) (State, error) {
 	corrupt := func(why string) (State, error) {
 		return s, fault.New(fault.Corrupt, "schedule.apply", "", "%s %s", f.Event, why)
 	}
-	if s.Exists() == (f.Event == EventCreated) {
+	if s.Exists() == (f.Event == EventCreated || f.Event == EventCreatedJob) {
 		return corrupt("cannot happen to a schedule that is " + s.Phase)
 	}
 	switch f.Event {
-	case EventCreated:
+	case EventCreated, EventCreatedJob:
 		if f.Plan == nil || f.Life == "" {
 			return corrupt("without a plan")
 		}
@@ -155,12 +157,11 @@ func (s State) submitted(runs []Run) State {
 			continue
 		}
 		s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), is)
-		if r.Error == nil {
-			continue
+		if r.Error != nil {
+			s.Failed++
 		}
-		s.Failed++
 		if i := slices.IndexFunc(s.Recent, is); i >= 0 {
-			s.Recent[i].Error = r.Error
+			s.Recent[i].Error, s.Recent[i].Batch = r.Error, r.Batch
 		}
 	}
 	return s

@@ -226,6 +226,17 @@ autoglm quota list`,
 	"restore": `
 autoglm restore /backups/monday --data-dir restored
 autoglm serve --data-dir restored`,
+	"recipe": `
+autoglm recipe save clean clean.yaml
+autoglm recipe list`,
+	"recipe delete": `
+autoglm recipe delete clean`,
+	"recipe list": `
+autoglm recipe list`,
+	"recipe save": `
+autoglm recipe save clean clean.yaml`,
+	"recipe show": `
+autoglm recipe show clean > clean.yaml`,
 	"results": `
 autoglm results --state completed > answers.jsonl
 autoglm results --follow --out results.jsonl --resume`,
@@ -234,7 +245,8 @@ autoglm schedule create nightly '30 2 * * 1-5' --zone Europe/Berlin --prompt 'Su
 autoglm schedule list`,
 	"schedule create": `
 autoglm schedule create nightly '30 2 * * 1-5' --zone Europe/Berlin --prompt 'Summarize the day'
-autoglm schedule create report @hourly --task report.json --overlap queue --catch-up skip`,
+autoglm schedule create report @hourly --task report.json --overlap queue --catch-up skip
+autoglm schedule create customers @daily --recipe clean --input https://crm.example.net/customers.csv`,
 	"schedule delete": `
 autoglm schedule delete nightly`,
 	"schedule get": `

@@ -71,7 +71,9 @@ func newRoot(app *cli.App) *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	group("tasks", newTable(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app), newTask(app), newDead(app), newResults(app), newExport(app), newBatch(app), newSchedule(app), newSink(app), newSource(app))
+	group("tasks", newTable(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app),
+		newTask(app), newDead(app), newResults(app), newExport(app), newBatch(app), newRecipe(app), newSchedule(app),
+		newSink(app), newSource(app))
 	group("node", newServe(app), newInit(app), newDev(app), newStatus(app), newDoctor(app), newConfig(app), newModel(app), newActor(app), newCluster(app), newAPIKeys(app), newQuota(app), newAudit(app), newCallbackSecret(app), newBackup(app), newRestore(app), newEncryptionKey(app))
 	group("try", newDemo(app), bench.NewCommand(bench.WithPrompts(demo.Tasks)))
 	root.AddCommand(newVersion(app), newMan(app))

@@ -22,14 +22,14 @@ import (
 
 func newSchedule(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "schedule", Short: "Submit tasks on a recurring schedule",
+		Use: "schedule", Short: "Submit tasks or run recipes on a recurring schedule",
 		Long: "A schedule submits a task at the times of a cron expression in a time zone. It continues after restarts and node failures, and\n" +
 			"submits each run only once. For missed runs and daylight saving time, see docs/schedules.md.",
 	}
 	cli.Group(cmd)
 	cmd.AddCommand(newScheduleCreate(app), newScheduleList(app),
 		newOfSchedule(app, "get", "Show a schedule with its next and latest runs", "", func(ctx context.Context, c *client.Client, name string) error {
-			return scheduleShown(app)(c.Schedule(ctx, name))
+			return getSchedule(ctx, app, c, name)
 		}),
 		newOfSchedule(app, "pause", "Pause a schedule", "", func(ctx context.Context, c *client.Client, name string) error {
 			return scheduleShown(app)(c.SaySchedule(ctx, name, "pause"))
@@ -54,13 +54,20 @@ func newScheduleCreate(app *cli.App) *cobra.Command {
 	var p schedule.Plan
 	var file, prompt, steps, model, start, end string
 	var jitter time.Duration
+	var job scheduleJobFlags
 	cmd := &cobra.Command{
 		Use: "create NAME CRON", Short: "Create a schedule", Args: cobra.ExactArgs(2), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "CRON has five fields: minute, hour, day of month, month and day of week; or use @hourly, @daily, @weekly, @monthly or @yearly. Define the task\n" +
-			"with --prompt and --steps as in autoglm submit, or with --task as JSON for POST /v1/tasks. Repeating the same command changes nothing.",
+			"with --prompt and --steps as in autoglm submit, or with --task as JSON for POST /v1/tasks. Or run a saved recipe\n" +
+			"on a table with --recipe and --input. Repeating the same command changes nothing.",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p.Name, p.Cron, p.Jitter = args[0], args[1], task.Duration(jitter)
-			if p.Task, err = scheduledTask(app, file, prompt, steps, model); err != nil {
+			if job != (scheduleJobFlags{}) {
+				p.Job, err = job.read(file+prompt+steps+model != "")
+			} else {
+				p.Task, err = scheduledTask(app, file, prompt, steps, model)
+			}
+			if err != nil {
 				return err
 			}
 			if p.Start, err = momentFlag("start", start); err != nil {
@@ -82,6 +89,9 @@ func newScheduleCreate(app *cli.App) *cobra.Command {
 	f.StringVarP(&prompt, "prompt", "p", "", "`prompt` of the task, instead of a file")
 	f.StringVar(&steps, "steps", "", "JSON `file` with the steps of the task as an array. If the steps are objects, omit --prompt: it would be an extra first step")
 	f.StringVar(&model, "model", "", "`model` of the task")
+	f.StringVar(&job.recipe, "recipe", "", "`name` of a saved recipe to run on the table of --input, instead of a task")
+	f.StringVar(&job.input, "input", "", "http(s) or file `URL` of the table, which each run downloads; or the id of an uploaded file")
+	f.StringVar(&job.callback, "callback-url", "", "with --recipe: `URL` that is notified when a job has ended")
 	f.StringVar(&p.Zone, "zone", "", "IANA `name` of the time zone, like Europe/Berlin (default UTC)")
 	f.StringVar(&p.Overlap, "overlap", "", "if the previous task is still running: `skip` this run (the default), allow both, or queue one run")
 	f.StringVar(&p.CatchUp, "catch-up", "", "runs that were missed while no node was available: `once` (the default) for one run in total, skip, or all")
@@ -99,7 +109,7 @@ func scheduledTask(app *cli.App, file, prompt, steps, model string) (s *task.Spe
 	s = &task.Spec{Prompt: prompt}
 	switch {
 	case (file == "") == (prompt == "" && steps == ""):
-		return nil, cli.Usage("define the task with --prompt, --steps or both, or with --task")
+		return nil, cli.Usage("define the task with --prompt, --steps or both, or with --task; or use --recipe and --input")
 	case steps != "":
 		if s.Steps, err = stepsFlag(steps); err != nil {
 			return nil, err
@@ -181,14 +191,14 @@ func newScheduleList(app *cli.App) *cobra.Command {
 			next = relative(s.Upcoming[0], time.Now())
 		}
 		if n := len(s.Recent); n > 0 {
-			last = s.Recent[n-1].Task
+			last = runID(s, &s.Recent[n-1])
 		}
 		return []any{s.Name, s.Status, s.Cron, s.Zone, next, s.Fired, s.Skipped, s.Missed, s.Failed, last}
 	})
 }
 
 // scheduleShown prints what a call answers, for people or whole.
-func scheduleShown(app *cli.App) func(*wire.Schedule, error) error {
+func scheduleShown(app *cli.App, more ...[2]string) func(*wire.Schedule, error) error {
 	return func(s *wire.Schedule, err error) error {
 		switch {
 		case err != nil:
@@ -211,6 +221,9 @@ func scheduleShown(app *cli.App) func(*wire.Schedule, error) error {
 		if s.Task != nil {
 			tab.Row("task", taskShown(s.Task))
 		}
+		if s.Job != nil {
+			tab.Row("job", "recipe "+s.Job.Recipe+" on "+cmp.Or(s.Job.DataURL, s.Job.InputFileID))
+		}
 		tab.Row("total", fmt.Sprintf("fired %d, skipped %d, missed %d, failed %d", s.Fired, s.Skipped, s.Missed, s.Failed))
 		for i, t := range s.Upcoming {
 			name := "next"
@@ -224,7 +237,7 @@ func scheduleShown(app *cli.App) func(*wire.Schedule, error) error {
 		}
 		for i := len(s.Recent) - 1; i >= 0; i-- {
 			r := &s.Recent[i]
-			text := fmt.Sprintf("%s, %s", r.Task, relative(r.Planned, now))
+			text := fmt.Sprintf("%s, %s", runID(s, r), relative(r.Planned, now))
 			if r.ByHand {
 				text += ", manually"
 			}
@@ -232,6 +245,9 @@ func scheduleShown(app *cli.App) func(*wire.Schedule, error) error {
 				text += ", refused: " + r.Error.Message
 			}
 			tab.Row("ran", text)
+		}
+		for _, row := range more {
+			tab.Row(row[0], row[1])
 		}
 		return tab.Write(app.Out)
 	}

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node"
+	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
@@ -52,6 +55,17 @@ func TestScheduleCommands(t *testing.T) {
 	_, err = run("create", "x", "@daily", "--task", steps)
 	require.ErrorContains(t, err, "name a list of steps with --steps")
 	require.Contains(t, must("run", "nightly"), ", manually")
+	_, _, err = runExport(ctx, "questions:\n- {column: b, question: 'B {a}'}\n", "recipe", "save", "clean", "-")
+	require.NoError(t, err)
+	c, err := client.New("http://" + n.HTTPAddr())
+	require.NoError(t, err)
+	table, err := c.UploadFile(ctx, "t.csv", strings.NewReader("a\nx\n"), func(int) {})
+	require.NoError(t, err)
+	require.Contains(t, must("create", "table", "@yearly", "--recipe", "clean", "--input", table), "recipe clean on "+table)
+	must("run", "table")
+	for !regexp.MustCompile(`last job +batch_\w+, completed`).MatchString(must("get", "table")) {
+		time.Sleep(10 * time.Millisecond)
+	}
 	require.Contains(t, must("pause", "nightly"), "status    paused")
 	require.Regexp(t, `nightly +paused +30 2 \* \* \* +Europe/Berlin +1 +0 +0 +0 +nightly-[0-9a-f]{8}-run-`, must("list"))
 	require.Contains(t, must("resume", "nightly"), "status    active")
@@ -59,6 +73,8 @@ func TestScheduleCommands(t *testing.T) {
 	_, err = run("get", "nightly")
 	require.Equal(t, cli.ExitNotFound, cli.Code(err))
 	for _, bad := range [][]string{{"create", "x", "@daily"}, {"create", "x", "@daily", "-p", "x", "--task", "y"}, {"create", "x", "@daily", "--steps", steps, "--task", "y"}, {"create", "x", "@daily", "--task", "nowhere.json"},
+		{"create", "x", "@daily", "--recipe", "clean"}, {"create", "x", "@daily", "--recipe", "clean", "--input", "t.csv"},
+		{"create", "x", "@daily", "--recipe", "clean", "--input", table, "-p", "x"},
 		{"create", "x", "soon", "-p", "x"}, {"create", "x", "@daily", "-p", "x", "--end", "soon"}, {"create", "x", "@daily", "-p", "x", "--end", "01/02/2027"}, {"create", "x", "*/90 * * * *", "-p", "x"}, {"create", "x", "@daily", "-p", "x", "--zone", "Moon"}, {"nonsense"}} {
 		_, err := run(bad...)
 		require.Equal(t, cli.ExitUsage, cli.Code(err), "%v: %v", bad, err)

@@ -45,11 +45,7 @@ type resourceDocs struct{ get, pause, resume, delete string }
 
 // registerResource registers the routes that get, pause, resume and delete a resource.
 func registerResource[I resourceInput, D, S, V any](api huma.API, r *resourceRoutes[D, S, V], docs resourceDocs) {
-	huma.Register(api, r.operation("get", "GET", "", docs.get, ""), func(ctx context.Context, in *I) (*resourceOutput[V], error) {
-		tenantName, name := (*in).target()
-		st, err := r.get(ctx, tenantName, name)
-		return r.respond(ctx, tenantName, &st, err)
-	})
+	registerGetAndDelete[I](api, r, docs)
 	huma.Register(api, r.operation("pause", "POST", "/pause", "Pause a "+r.noun, docs.pause),
 		func(ctx context.Context, in *I) (*resourceOutput[V], error) {
 			return r.post(ctx, "pause", *in, resourceactor.Pause{})
@@ -58,6 +54,14 @@ func registerResource[I resourceInput, D, S, V any](api huma.API, r *resourceRou
 		func(ctx context.Context, in *I) (*resourceOutput[V], error) {
 			return r.post(ctx, "resume", *in, resourceactor.Resume{})
 		})
+}
+
+func registerGetAndDelete[I resourceInput, D, S, V any](api huma.API, r *resourceRoutes[D, S, V], docs resourceDocs) {
+	huma.Register(api, r.operation("get", "GET", "", docs.get, ""), func(ctx context.Context, in *I) (*resourceOutput[V], error) {
+		tenantName, name := (*in).target()
+		st, err := r.get(ctx, tenantName, name)
+		return r.respond(ctx, tenantName, &st, err)
+	})
 	remove := r.operation("delete", "DELETE", "", "Delete a "+r.noun, docs.delete)
 	remove.DefaultStatus = http.StatusNoContent
 	huma.Register(api, remove, func(ctx context.Context, in *I) (*struct{}, error) {
@@ -81,16 +85,21 @@ func (r *resourceRoutes[D, S, V]) operation(verb, method, suffix, summary, descr
 
 // documentCreate describes a route that creates a resource and decodes its body without huma.
 func (r *resourceRoutes[D, S, V]) documentCreate(api huma.API, description string, params ...*huma.Param) {
+	documentBody[D, V](api, &huma.Operation{OperationID: "create-" + r.noun, Method: "POST", Path: "/v1/" + r.noun + "s",
+		Tags: []string{r.noun + "s"}, Summary: "Create a " + r.noun, Description: description, Parameters: params}, "201", "The "+r.noun)
+}
+
+// documentBody describes a route that takes a D and responds with a V.
+func documentBody[D, V any](api huma.API, op *huma.Operation, status, response string) {
 	content := func(mediaType string, v any) map[string]*huma.MediaType {
 		return map[string]*huma.MediaType{mediaType: {Schema: api.OpenAPI().Components.Schemas.Schema(typeOf(v), true, "")}}
 	}
-	api.OpenAPI().AddOperation(&huma.Operation{OperationID: "create-" + r.noun, Method: "POST", Path: "/v1/" + r.noun + "s",
-		Tags: []string{r.noun + "s"}, Summary: "Create a " + r.noun, Description: description, Parameters: params,
-		RequestBody: &huma.RequestBody{Required: true, Content: content("application/json", *new(D))},
-		Responses: map[string]*huma.Response{
-			"201":     {Description: "The " + r.noun, Content: content("application/json", *new(V))},
-			"default": {Description: "Refused", Content: content(wire.ProblemType, wire.Problem{})},
-		}})
+	op.RequestBody = &huma.RequestBody{Required: true, Content: content("application/json", *new(D))}
+	op.Responses = map[string]*huma.Response{
+		status:    {Description: response, Content: content("application/json", *new(V))},
+		"default": {Description: "Refused", Content: content(wire.ProblemType, wire.Problem{})},
+	}
+	api.OpenAPI().AddOperation(op)
 }
 
 // createFor creates a resource for the tenant that the operator names.

@@ -27,7 +27,9 @@ func (s *Server) routes(mux *http.ServeMux) error {
 	cfg.OpenAPIPath, cfg.DocsPath, cfg.SchemasPath = "", "", "" // served below, without a CDN
 	cfg.CreateHooks = nil                                       // no $schema in bodies
 	cfg.Formats = map[string]huma.Format{"application/json": strictJSON, "json": strictJSON}
-	cfg.Tags = []*huma.Tag{{Name: "tasks"}, {Name: "dead"}, {Name: "schedules"}, {Name: "results"}, {Name: "sinks"}, {Name: "sources"}, {Name: "openai"}, {Name: "node"}, {Name: "engines"}, {Name: "config"}, {Name: "cluster"}, {Name: "access"}}
+	cfg.Tags = []*huma.Tag{{Name: "tasks"}, {Name: "dead"}, {Name: "schedules"}, {Name: "recipes"}, {Name: "results"},
+		{Name: "sinks"}, {Name: "sources"}, {Name: "openai"}, {Name: "node"}, {Name: "engines"},
+		{Name: "config"}, {Name: "cluster"}, {Name: "access"}}
 	api := humago.New(mux, cfg)
 	api.OpenAPI().Servers = nil
 
@@ -81,6 +83,9 @@ func (s *Server) routes(mux *http.ServeMux) error {
 	}
 	if s.schedules != nil {
 		s.scheduleRoutes(mux, api)
+	}
+	if s.recipes != nil {
+		s.recipeRoutes(mux, api)
 	}
 	if s.quotas != nil {
 		s.quotaRoutes(api)

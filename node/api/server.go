@@ -43,6 +43,7 @@ type Server struct {
 	sinks     Sinks     // may be nil
 	sources   Sources   // may be nil
 	schedules Schedules // may be nil
+	recipes   Recipes   // may be nil
 	quotas    Quotas    // may be nil
 	engines   Engines   // may be nil
 	config    Config    // may be nil

@@ -27,27 +27,39 @@ func (f *Fetcher) checkRedirect(req *http.Request, via []*http.Request) error {
 	return egress.CheckURL(req.URL, "source.fetch")
 }
 
-func (f *Fetcher) get(ctx context.Context, u *url.URL) (body, error) {
+// request returns a response whose body has the data. The caller closes the body.
+func (f *Fetcher) request(ctx context.Context, u *url.URL) (*http.Response, error) {
 	if err := egress.CheckURL(u, "source.fetch"); err != nil {
-		return body{}, err
+		return nil, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return body{}, fault.New(fault.Invalid, "source.fetch", u.Redacted(), "%w", err)
+		return nil, fault.New(fault.Invalid, "source.fetch", u.Redacted(), "%w", err)
 	}
 	req.Header.Set("User-Agent", f.o.UserAgent)
 	req.Header.Set("Accept", "text/csv, application/json, application/x-ndjson, text/*;q=0.9, */*;q=0.1")
 	resp, err := f.client.Do(req)
 	if err != nil {
-		return body{}, f.sendFault(ctx, u, err)
+		return nil, f.sendFault(ctx, u, err)
 	}
-	defer resp.Body.Close()
-	if err := statusFault(u, resp); err != nil {
+	err = statusFault(u, resp)
+	if enc := resp.Header.Get("Content-Encoding"); err == nil && enc != "" && !strings.EqualFold(enc, "identity") {
+		err = fault.New(fault.Invalid, "source.fetch", u.Redacted(), "the server used the content encoding %q, which was not requested",
+			enc)
+	}
+	if err != nil {
+		resp.Body.Close()
+		return nil, err
+	}
+	return resp, nil
+}
+
+func (f *Fetcher) get(ctx context.Context, u *url.URL) (body, error) {
+	resp, err := f.request(ctx, u)
+	if err != nil {
 		return body{}, err
 	}
-	if enc := resp.Header.Get("Content-Encoding"); enc != "" && !strings.EqualFold(enc, "identity") {
-		return body{}, fault.New(fault.Invalid, "source.fetch", u.Redacted(), "the server used the content encoding %q, which was not requested", enc)
-	}
+	defer resp.Body.Close()
 	if resp.ContentLength > f.SizeMax() {
 		return body{}, f.readFault(ctx, u, errTooLarge)
 	}

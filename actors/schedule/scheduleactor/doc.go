@@ -12,5 +12,7 @@
 // A driver on the node that owns the actor's shard looks, decides and submits; what it reports names the version of the state that it saw,
 // and is refused when that has changed. Which times an expression means, also where clocks are put forward or back, is in package schedule.
 //
+// A schedule with a job creates a batch in place of a task, in the same way; see Jobs.
+//
 // Left to others: what a task may be (actors/task), how one is made (package node), HTTP (node/api).
 package scheduleactor

@@ -17,9 +17,9 @@ const (
 )
 
 // pass does what a schedule has to do now, until there is nothing more.
-func (s *Schedules) pass(ctx context.Context, j *driver.Job) error {
+func (s *Schedules) pass(owned context.Context, j *driver.Job) error {
 	id := j.ID
-	ctx, cancel := context.WithTimeout(ctx, passWithin)
+	ctx, cancel := context.WithTimeout(owned, passWithin)
 	defer cancel()
 	for {
 		st, version, err := s.Load(ctx, id)
@@ -27,6 +27,9 @@ func (s *Schedules) pass(ctx context.Context, j *driver.Job) error {
 			return err
 		}
 		r := Report{Epoch: j.Epoch, Version: version}
+		if len(st.Pending) > 0 && st.Plan.Job != nil {
+			return s.startJob(owned, id, &st, r) // The timer starts the next pass.
+		}
 		var later error
 		if len(st.Pending) > 0 {
 			if r.Submitted, later = s.submit(ctx, id, &st); len(r.Submitted) == 0 {
@@ -70,13 +73,37 @@ func (s *Schedules) submit(ctx context.Context, id string, st *schedule.State) (
 	return done, nil
 }
 
+// startJob starts the job of the oldest pending run, and reports the outcome. A download can take
+// much longer than other passes.
+func (s *Schedules) startJob(owned context.Context, id string, st *schedule.State, report Report) error {
+	ctx, cancel := context.WithTimeout(tenant.With(owned, tenant.Of(id)), startWithin)
+	defer cancel()
+	run := st.Pending[0]
+	switch created, err := s.o.Jobs.start(ctx, st.Plan, &run); {
+	case err == nil:
+		run.Batch = created
+	case ctx.Err() != nil || fault.KindOf(err).Retryable():
+		return err
+	default:
+		s.o.Log.Warn("job of a schedule was not started", "schedule", id, "run", run.Task, "err", err)
+		run.Error = task.FailureOf(id, err)
+	}
+	report.Submitted = []schedule.Run{run}
+	_, err := s.o.Router.Ask(ctx, Key(id), report)
+	return err
+}
+
 // busy tells whether the newest task has not ended. One that is not there, because it was refused, has.
 func (s *Schedules) busy(ctx context.Context, id string, st *schedule.State) (bool, error) {
 	last := st.Last()
 	if last == nil || last.Error != nil {
 		return false, nil
 	}
-	final, err := s.o.Ended(ctx, tenant.Beside(id, last.Task))
+	ended, of := s.o.Ended, last.Task
+	if last.Batch != "" {
+		ended, of = s.o.Jobs.ended, last.Batch
+	}
+	final, err := ended(ctx, tenant.Beside(id, of))
 	if fault.KindOf(err) == fault.NotFound {
 		return false, nil
 	}

@@ -70,7 +70,11 @@ func (m Create) Event(c *turn) (schedule.Fact, error) {
 	if m.Plan == nil || m.Life == "" {
 		return schedule.Fact{}, fault.New(fault.Invalid, "schedule.create", c.ID(), "there is no plan")
 	}
-	return schedule.Fact{Event: schedule.EventCreated, At: c.Now(), Plan: m.Plan, Life: m.Life, Next: m.Plan.Next(c.Now())}, nil
+	event := schedule.EventCreated
+	if m.Plan.Job != nil {
+		event = schedule.EventCreatedJob
+	}
+	return schedule.Fact{Event: event, At: c.Now(), Plan: m.Plan, Life: m.Life, Next: m.Plan.Next(c.Now())}, nil
 }
 
 // Same implements resourceactor.Creation.

@@ -28,6 +28,7 @@ type Options struct {
 	Submit func(ctx context.Context, id string, spec *task.Spec) error // makes a task; the same again is harmless
 	Ended  func(ctx context.Context, id string) (bool, error)          // tells whether a task is final
 	Check  func(ctx context.Context, spec *task.Spec) error            // refuses, for whom ctx is, a task that could only fail
+	Jobs   *Jobs
 	Now    func() time.Time
 	Log    *slog.Logger
 }
@@ -50,7 +51,7 @@ func (s *Schedules) Create(ctx context.Context, p schedule.Plan) (schedule.State
 	if err := p.Validate(); err != nil {
 		return schedule.State{}, err
 	}
-	if err := s.o.Check(ctx, p.Task); err != nil {
+	if err := s.check(ctx, &p); err != nil {
 		return schedule.State{}, err
 	}
 	rows, err := s.o.Router.Newest(ctx, tenant.Index(IndexAll, tenant.From(ctx)), nil, SchedulesMax, nil)
@@ -69,4 +70,11 @@ func (s *Schedules) Create(ctx context.Context, p schedule.Plan) (schedule.State
 		return schedule.State{}, spec.TooMany(p.Name)
 	}
 	return s.Add(ctx, p.Name, Create{Plan: &p, Life: entity.NewLife()})
+}
+
+func (s *Schedules) check(ctx context.Context, p *schedule.Plan) error {
+	if p.Job != nil {
+		return s.o.Jobs.check(ctx, p.Job)
+	}
+	return s.o.Check(ctx, p.Task)
 }

@@ -68,6 +68,7 @@ type batchRequest struct {
 	CallbackURL   string            `json:"callback_url" required:"false" doc:"URL that is notified when the batch has ended."`
 	Priority      *task.Priority    `json:"priority" required:"false" minimum:"0" maximum:"9" doc:"Priority of its lines: 0 runs first, 9 last; high is 2, normal 5, low 8."`
 	Table         *batch.Table      `json:"table" required:"false" doc:"Questions about the rows of the input file, which is a table. GET /v1/batches/{id}/content returns it with the answers."`
+	Recipe        string            `json:"recipe" required:"false" doc:"Name of a saved recipe, instead of table. It uses the cache."`
 	DeleteInput   *bool             `json:"auto_delete_input_file" required:"false" doc:"Delete the input file when all lines have completed, as Z.ai's API does."`
 }
 
@@ -224,6 +225,9 @@ func (s *server) createBatch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = s.batchBody(w, r, &q)
 	}
+	if err == nil && q.Recipe != "" {
+		q.Table, err = s.savedTable(r.Context(), &q)
+	}
 	var h *batch.Header
 	if err == nil {
 		h, err = q.header()
@@ -235,6 +239,16 @@ func (s *server) createBatch(w http.ResponseWriter, r *http.Request) {
 		}
 		return st, err
 	})
+}
+
+func (s *server) savedTable(ctx context.Context, q *batchRequest) (*batch.Table, error) {
+	switch {
+	case q.Table != nil:
+		return nil, Invalid("recipe", "", "'recipe' is set together with 'table': use one of them")
+	case s.Recipe == nil:
+		return nil, Invalid("recipe", "unknown_parameter", "Unknown parameter: 'recipe'.")
+	}
+	return s.Recipe(ctx, q.Recipe)
 }
 
 // newBatchID is a new id, or the one of the client's idempotency key.

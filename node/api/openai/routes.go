@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/ndjson"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -21,6 +22,7 @@ type Deps struct {
 	Completions Completions
 	Files       Files // and uploads
 	Batches     Batches
+	Recipe      func(ctx context.Context, name string) (*batch.Table, error) // returns a saved recipe
 
 	Log     *slog.Logger
 	Limits  func() Limits // those in force
@@ -60,7 +62,8 @@ func Routes(mux *http.ServeMux, d Deps) {
 }
 
 // others are the paths below /v1 that are no part of OpenAI's API.
-var others = []string{"tasks", "results", "status", "cluster", "admin", "keys", "whoami", "audit", "sinks", "sources", "dead", "schedules", "quotas", "engines", "find", "stats", "config"}
+var others = []string{"tasks", "results", "status", "cluster", "admin", "keys", "whoami", "audit", "sinks", "sources", "dead",
+	"schedules", "recipes", "quotas", "engines", "find", "stats", "config"}
 
 // Owns tells whether a path is one of OpenAI's API, also one that is not served here: its clients know only its errors.
 func Owns(path string) bool {

@@ -25,6 +25,8 @@ type Spec[S State[S, E], E any] struct {
 	// Periodic starts the driver only when State.Wake is due, and lets the actor sleep in between.
 	// Otherwise the driver is notified of every change, including a pause and a deletion.
 	Periodic bool
+	// Replaces lets a Creation replace a resource that has another definition.
+	Replaces bool
 
 	Phase func(S) resource.Phase
 	// Change returns the event that moves an existing resource to another phase.
@@ -32,7 +34,7 @@ type Spec[S State[S, E], E any] struct {
 
 	// These zero values register the messages of the kind, so that nodes can exchange them.
 	Create Creation[S, E]
-	Report Message[S, E]            // Report is the message from the driver.
+	Report Message[S, E]            // Report is the message from the driver; nil without one.
 	Other  map[string]Message[S, E] // The keys are the names of the messages.
 }
 
@@ -86,8 +88,11 @@ func (k *Spec[S, E]) TooMany(name string) error {
 // newKind returns the entity kind that implements the Spec.
 func (m *Manager[S, E]) newKind() *entity.Kind[S, E] {
 	var state S
-	types := cluster.NewTypes().Add("create", m.spec.Create).Add("report", m.spec.Report).Add("state", state).
+	types := cluster.NewTypes().Add("create", m.spec.Create).Add("state", state).
 		Add("pause", Pause{}).Add("resume", Resume{}).Add("delete", Delete{})
+	if m.spec.Report != nil {
+		types.Add("report", m.spec.Report)
+	}
 	for name, msg := range m.spec.Other {
 		types.Add(name, msg)
 	}
@@ -124,6 +129,8 @@ func (k *Spec[S, E]) create(c *entity.Context[S, E], msg Creation[S, E]) {
 		Commit(c, event)
 	case msg.Same(c.State()):
 		c.Reply(c.State())
+	case k.Replaces:
+		Commit(c, event)
 	default:
 		c.Refuse(fault.New(fault.Conflict, k.Name+".create", c.ID(), "a %s with this name but other settings already exists", k.Name).
 			WithRemedy("delete it first, or use another name"))
