@@ -29,6 +29,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/admin/session"
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/actors/batch"
+	"github.com/open-autoglm/autoglm/actors/batch/recipe"
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
@@ -93,6 +94,7 @@ type Node struct {
 	sinks     *sinkactor.Sinks
 	feeds     *feedactor.Feeds // sources
 	schedules *scheduleactor.Schedules
+	recipes   *recipe.Store
 	sweeper   *retention.Sweeper
 	backups   *backups
 	revisions *settings.Settings // of the settings that change at run time
@@ -323,7 +325,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.toolHost.Provide(n.svc, n.files, n.batches, n.fetcher, n.sys)
 	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper, n.backups, n.sys.Usage}
 	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind(),
-		backup.Kind()); err != nil {
+		backup.Kind(), n.recipes.Kind()); err != nil {
 		return err
 	}
 	n.applying.Lock()
@@ -426,7 +428,8 @@ func (n *Node) open() error {
 	defer n.applying.Unlock()
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
 		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files},
-			Batches: tenantBatches{n.batches}, Capped: n.svc.ownHold}),
+			Batches: tenantBatches{n.batches}, Capped: n.svc.ownHold, Recipe: n.recipes.Table}),
+		api.WithRecipes(n.recipes),
 		api.WithNodes(n.nodes), api.WithBackups(n.backups),
 		api.WithUsage(api.Usage{Report: n.sys.Usage.Report, Now: n.now}),
 		api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc}),

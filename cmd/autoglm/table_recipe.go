@@ -101,12 +101,12 @@ func savedRecipe(ctx context.Context, app *cli.App, name string) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	text, err := c.RecipeTable(ctx, name)
+	recipe, err := c.Recipe(ctx, name)
 	if kind := fault.KindOf(err); kind == fault.NotFound || kind == fault.Invalid {
 		return nil, fault.New(fault.Invalid, "table.recipe", "--recipe", "is %.200q, which is neither a file nor a saved recipe", name).
 			WithRemedy("check the path, or see the names with: autoglm recipe list")
 	}
-	return text, err
+	return recipe.Table, err
 }
 
 // saveRecipe writes the questions and options, without those that concern only this run.

@@ -49,6 +49,7 @@ var readRoutes = map[string]readRoute{
 	"GET /v1/files":     {},
 	"GET /v1/batches":   {},
 	"GET /v1/schedules": {},
+	"GET /v1/recipes":   {},
 	"GET /v1/sinks":     {},
 	"GET /v1/sources":   {},
 	"GET /v1/keys":      {},

@@ -44,6 +44,7 @@ type Server struct {
 	sinks     Sinks     // may be nil
 	sources   Sources   // may be nil
 	schedules Schedules // may be nil
+	recipes   Recipes   // may be nil
 	quotas    Quotas    // may be nil
 	usage     Usage     // may be zero
 	engines   Engines   // may be nil

@@ -118,12 +118,3 @@ func (c *Client) NewPrompts(ctx context.Context, file string, t *Table, f func(P
 func (c *Client) AddAnswers(ctx context.Context, t *Table, answers []Prompt) error {
 	return c.call(ctx, "client.answers", http.MethodPost, "/v1/answers", map[string]any{"table": t, "answers": answers}, nil)
 }
-
-// RecipeTable returns the table object of a recipe that is saved on the server.
-func (c *Client) RecipeTable(ctx context.Context, name string) (json.RawMessage, error) {
-	var recipe struct {
-		Table json.RawMessage `json:"table"`
-	}
-	err := c.call(ctx, "client.recipe", http.MethodGet, "/v1/recipes/"+url.PathEscape(name), nil, &recipe)
-	return recipe.Table, err
-}
