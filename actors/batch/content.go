@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/file"
@@ -44,10 +45,9 @@ func (c *Content) Notes() []string {
 func (c *Content) Close() error { return c.close() }
 
 const (
-	contentRows  = 256      // whose answers are read together
-	contentBytes = 4 << 20  // of their cells, as far as they are more than one
-	answersKept  = 16 << 20 // bytes of answers, for cells with the same question
-	wideLook     = 50_000   // answers that are searched for characters beyond ASCII
+	contentRows  = 256     // whose answers are read together
+	contentBytes = 4 << 20 // of their cells, as far as they are more than one
+	wideLook     = 50_000  // answers that are searched for characters beyond ASCII
 )
 
 // Content opens what a batch gives; format "" is that of its input.
@@ -97,7 +97,8 @@ func (b *Batches) openAnswered(ctx context.Context, id string) (*answered, Item,
 		}
 		return nil, newest, fault.New(fault.Conflict, "bulk.content", id, "the batch has no answers: %s", why)
 	}
-	x := &answered{b: b, ctx: ctx, s: s, batches: []string{shown.ID}, reaches: []uint64{s.Reach}}
+	x := &answered{b: b, ctx: ctx, s: s, batches: []string{shown.ID}, reaches: []uint64{s.Reach},
+		created: []time.Time{s.CreatedAt}}
 	if x.q, err = s.Header.questions(); err != nil {
 		return nil, newest, err
 	}
@@ -124,11 +125,11 @@ type answered struct {
 	head    cellsHead
 	batches []string      // this one, and those that it retries
 	reaches []uint64      // State.Reach of each of them
+	created []time.Time   // State.CreatedAt of each of them; zero if it was deleted
 	notes   columns.Notes // that the retried batches need
 	cells   *cellsReader  // nil: nothing is asked yet, or the batch is a job
 	plan    *planHead     // of a job that has one
 	planned uint64        // rows that have cells
-	kept    answers
 }
 
 // open opens the table, and makes sure that x.head has its columns.
@@ -180,7 +181,7 @@ func (x *answered) openCells() (err error) {
 		if err != nil && !deleted {
 			return errors.Join(err, x.close())
 		}
-		x.reaches = append(x.reaches, s.Reach)
+		x.reaches, x.created = append(x.reaches, s.Reach), append(x.created, s.CreatedAt)
 		x.notes.Errors = x.notes.Errors || deleted || s.Incomplete > 0
 		x.notes.Warnings = x.notes.Warnings || s.Warned > 0
 	}
@@ -305,7 +306,7 @@ func (x *answered) load(cells []cell) (map[cell]columns.Answer, error) {
 		if _, ok := found[c]; ok || c.line < 0 || c.refused {
 			continue
 		}
-		a, ok := x.kept.get(c)
+		a, ok := x.b.o.recent.get(lineKeyOf(x.batches[c.batch], x.created[c.batch], uint64(c.line)))
 		if !ok && c.batch == 0 && uint64(c.line) >= x.s.Reach { // it is no task
 			a, ok = answerOf(&task.Record{}, x.s.Phase.Final()), true
 		}
@@ -327,7 +328,7 @@ func (x *answered) load(cells []cell) (map[cell]columns.Answer, error) {
 			a = columns.Answer{Failure: "the answer was deleted with " + tenant.Bare(x.batches[c.batch])}
 		}
 		found[c] = a
-		x.kept.put(c, a)
+		x.b.o.recent.put(lineKeyOf(x.batches[c.batch], x.created[c.batch], uint64(c.line)), &recs[i])
 	}
 	return found, nil
 }
@@ -378,30 +379,6 @@ func (x *answered) anyAnswer(batch int, lines uint64, match func(columns.Answer)
 		}
 	}
 	return false, nil
-}
-
-// answers keeps some of the newest ones. The zero value is ready.
-type answers struct {
-	young, old map[cell]columns.Answer
-	size       int // of young
-}
-
-func (a *answers) get(c cell) (columns.Answer, bool) {
-	v, ok := a.young[c]
-	if !ok {
-		if v, ok = a.old[c]; ok {
-			a.put(c, v)
-		}
-	}
-	return v, ok
-}
-
-func (a *answers) put(c cell, v columns.Answer) {
-	if a.young == nil || a.size > answersKept/2 {
-		a.young, a.old, a.size = map[cell]columns.Answer{}, a.young, 0
-	}
-	a.young[c] = v
-	a.size += 100 + len(v.Text) + len(v.Failure) + len(v.Warning) // with the map's own
 }
 
 // flat gives the results of batches as rows. reaches has State.Reach of each batch.

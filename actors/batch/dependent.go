@@ -90,7 +90,11 @@ func (d *worker) feedDependent(ctx context.Context, s *State, f *flow, in *lines
 	if err != nil {
 		return err
 	}
-	f.addEnded(ended)
+	if f.addEnded(ended); s.Phase == InProgress {
+		if err := x.recall(ctx); err != nil {
+			return err
+		}
+	}
 	for in.number < end || len(x.held) > 0 {
 		busy, err := x.round(ctx, in, end)
 		if err != nil {
@@ -107,6 +111,36 @@ func (d *worker) feedDependent(ctx context.Context, s *State, f *flow, in *lines
 		}
 	}
 	return nil
+}
+
+// recall finds the prompts of the lines that an earlier driver has created and that have not ended,
+// so that they are not asked a second time.
+func (x *dependentFeeder) recall(ctx context.Context) error {
+	var open []uint64
+	for n := range x.s.Reach {
+		if !x.flow.haveEnded([]uint64{n}) {
+			open = append(open, n)
+		}
+	}
+	for some := range slices.Chunk(open, contentRows) {
+		records, err := x.lineRecords(ctx, x.ID, some)
+		for i := 0; i < len(records) && err == nil; i++ {
+			if r := &records[i]; r.State != task.None && !r.State.Final() {
+				_, _, err = x.first(x.cache.askOf(r), columns.PromptOf(r.Spec), some[i])
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// first returns the line that asks a prompt. If there is none yet, that is the given line.
+func (x *dependentFeeder) first(ask int, prompt string, line uint64) (first uint64, other bool, err error) {
+	sum := sha256.Sum256([]byte(x.cache.answerID(ask, x.cache.model(ask), prompt)))
+	first, _, err = x.asked.number([16]byte(sum[:16]), line)
+	return first, first != line, err
 }
 
 // round reads the lines that may be created, and creates those that are ready. It reports whether
@@ -210,9 +244,12 @@ func (x *dependentFeeder) loadInputs(ctx context.Context, lines []*heldLine) (ma
 		numbers = append(numbers, l.awaited()...)
 	}
 	slices.Sort(numbers)
-	numbers = slices.Compact(numbers)
-	records, err := x.lineRecords(ctx, x.ID, numbers)
 	answers := make(map[uint64]columns.Answer, len(numbers))
+	numbers = slices.DeleteFunc(slices.Compact(numbers), func(n uint64) (found bool) {
+		answers[n], found = x.recent.get(lineKeyOf(x.ID, x.s.CreatedAt, n))
+		return found
+	})
+	records, err := x.lineRecords(ctx, x.ID, numbers)
 	for i := range records {
 		answers[numbers[i]] = answerOf(&records[i], false)
 	}
@@ -258,12 +295,11 @@ func (x *dependentFeeder) askOnce(ctx context.Context, ask int, lines []*heldLin
 			x.supply(l, cachedAnswer(found[i]))
 			continue
 		}
-		sum := sha256.Sum256([]byte(x.cache.answerID(ask, x.cache.model(ask), l.prompt)))
-		first, known, err := x.asked.number([16]byte(sum[:16]), l.number)
+		first, other, err := x.first(ask, l.prompt, l.number)
 		if err != nil {
 			return err
 		}
-		if known {
+		if other {
 			l.sameAs = &first
 			continue
 		}

@@ -75,6 +75,7 @@ type Options struct {
 	Budgets func() error // refuses a budget while not all nodes know budgets; nil: they do
 
 	kind     *entity.Kind[State, Fact]
+	recent   *recentAnswers
 	children *children     // processes that read tables
 	suspect  chan struct{} // full while a batch is expanded that has ended a process before
 	process  string        // identifies this process in State.Expanders
@@ -104,7 +105,7 @@ func (b *Batches) Tune(hooks []string, window, driversMax int) {
 // New makes the batches of a node.
 func New(o Options) *Batches {
 	o.children, o.suspect, o.process = &children{limits: isolated.DefaultLimits()}, make(chan struct{}, 1), rand.Text()
-	o.tuned = new(atomic.Pointer[tuning])
+	o.tuned, o.recent = new(atomic.Pointer[tuning]), &recentAnswers{}
 	b := &Batches{o: o, telling: callback.NewPool(tellingMax, tellEach)}
 	b.jobs = driver.New(driver.Options{Kind: KindName, Log: o.Log, Work: func(ctx context.Context, j *driver.Job) error {
 		return (&worker{Options: &b.o, Job: j}).run(ctx)

@@ -3,6 +3,7 @@ package batch
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/open-autoglm/autoglm/actors/tenant"
 )
@@ -10,9 +11,10 @@ import (
 // harvester puts the answers of a job into the cache. That happens before their lines are journaled
 // as counted, so a driver that crashes loses none.
 type harvester struct {
-	cache *jobCache
-	done  *ranks // lines that this driver has harvested
-	flow  *flow  // is told of them; nil while nothing is fed
+	cache   *jobCache
+	done    *ranks    // lines that this driver has harvested
+	flow    *flow     // is told of them; nil while nothing is fed
+	created time.Time // of the batch
 }
 
 // beginHarvest prepares the driver of a job for harvest.
@@ -26,7 +28,7 @@ func (d *worker) beginHarvest(ctx context.Context, s *State, f *flow) error {
 	}
 	cache, err := d.openCache(ctx, tenant.Of(d.ID), s.Header, q)
 	if err == nil {
-		d.harvester = &harvester{cache: cache, done: newRanks(s.Total), flow: f}
+		d.harvester = &harvester{cache: cache, done: newRanks(s.Total), flow: f, created: s.CreatedAt}
 	}
 	return err
 }
@@ -38,15 +40,18 @@ func (d *worker) harvest(ctx context.Context, ended []uint64) error {
 		return nil
 	}
 	ended = slices.DeleteFunc(ended, h.done.has)
-	if h.flow != nil {
-		h.flow.markEnded(ended)
-	}
 	for some := range slices.Chunk(ended, planRows) {
 		records, err := d.lineRecords(ctx, d.ID, some)
-		if err == nil {
-			err = h.cache.keep(ctx, records)
-		}
 		if err != nil {
+			return err
+		}
+		for i, n := range some {
+			d.recent.put(lineKeyOf(d.ID, h.created, n), &records[i])
+		}
+		if h.flow != nil {
+			h.flow.markEnded(some)
+		}
+		if err := h.cache.keep(ctx, records); err != nil {
 			return err
 		}
 		for _, n := range some {

@@ -156,9 +156,7 @@ func (c *jobCache) keep(ctx context.Context, lines []task.Record) error {
 		if r.State != task.Completed || r.Supplied() != "" || r.Warning() != "" || !answerOf(r, true).Answered {
 			continue
 		}
-		_, column, _ := strings.Cut(r.Line.CustomID, ":")
-		ask := slices.IndexFunc(c.q.Asks, func(a columns.Ask) bool { return a.Columns[0].Name == column })
-		if ask >= 0 && c.q.Asks[ask].Fits(r.Text()) {
+		if ask := c.askOf(r); c.q.Asks[ask].Fits(r.Text()) {
 			ids, entries = append(ids, c.answerID(ask, r.Model, columns.PromptOf(r.Spec))), append(entries, c.entryOf(r))
 		}
 	}
@@ -172,6 +170,12 @@ func (c *jobCache) keep(ctx context.Context, lines []task.Record) error {
 		return nil
 	}
 	return err
+}
+
+// askOf returns the question of a line of the job, from what customID wrote.
+func (c *jobCache) askOf(r *task.Record) int {
+	_, column, _ := strings.Cut(r.Line.CustomID, ":")
+	return slices.IndexFunc(c.q.Asks, func(a columns.Ask) bool { return a.Columns[0].Name == column })
 }
 
 func (c *jobCache) entryOf(r *task.Record) *answercache.Entry {

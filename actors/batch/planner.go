@@ -258,7 +258,7 @@ func (p *planner) checkedRequest(r *plannedRow, ask int) ([]byte, error) {
 	return request, err
 }
 
-// customID names the first cell that has a question. jobCache.keep reads it.
+// customID names the first cell that has a question. jobCache.askOf reads it.
 func customID(row uint64, a *columns.Ask) string { return fmt.Sprintf("%d:%s", row, a.Columns[0].Name) }
 
 // request returns the members of a line that say what it asks. The body of a dependent question has
