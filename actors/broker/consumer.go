@@ -47,3 +47,11 @@ type Volatile interface {
 	// Unacknowledged returns the number of messages that Close would lose, as far as it is known.
 	Unacknowledged() uint64
 }
+
+// DeliveryLimited is a Consumer whose broker may drop a message that was delivered too often.
+type DeliveryLimited interface {
+	// Protect resets the delivery count of messages that approach the limit. It returns an error
+	// while the consumer has messages for which that failed. The caller then avoids Close, because
+	// Close uses up one more delivery. The Consumer stays usable, also after DeadLetter has failed.
+	Protect(ctx context.Context) error
+}

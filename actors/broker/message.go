@@ -43,6 +43,8 @@ const (
 	HeaderDeadline = "autoglm-deadline"
 	HeaderTenant   = "autoglm-tenant"
 
+	HeaderRedelivered = "autoglm-redelivered" // of a copy that replaces a redelivered message
+
 	HeaderReplyTo     = "autoglm-reply-to" // of requests in JetStream
 	HeaderCorrelation = "autoglm-correlation-id"
 

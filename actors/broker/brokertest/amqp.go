@@ -5,9 +5,11 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -25,7 +27,9 @@ type RabbitMQ struct {
 	Certificates
 	t             testing.TB
 	dir, path     string
+	erlang        string // folder with epmd and erl_call
 	port, portTLS int
+	portErlang    int
 
 	mu   sync.Mutex
 	conn *amqp.Connection
@@ -47,19 +51,26 @@ max_message_size = %d
 distribution.listener.interface = 127.0.0.1
 `
 
-// NewRabbitMQ starts a server.
+// NewRabbitMQ starts a server: that of Debian, or RabbitMQ 4 if Real is true.
 func NewRabbitMQ(t testing.TB) *RabbitMQ {
 	s := &RabbitMQ{t: t, dir: t.TempDir(), port: reserve(t), portTLS: reserve(t), Certificates: NewCertificates(t), read: map[string][]broker.Message{}}
-	s.path = testenv.Installed(t, "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server") // the script in PATH changes the user
+	if s.portErlang = reserve(t); Real() {
+		s.path = installed(t, rabbitmqRelease, "lib/rabbitmq/sbin/rabbitmq-server")
+		s.erlang = installed(t, rabbitmqRelease, "lib/erlang/bin")
+	} else {
+		s.path = testenv.Installed(t, "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server") // the script in PATH changes the user
+		s.erlang = filepath.Dir(testenv.Installed(t, "epmd", "rabbitmq-server"))
+	}
 	config, mapperPort := filepath.Join(s.dir, "rabbitmq.conf"), strconv.Itoa(reserve(t))
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, rabbitConfig, s.port, s.portTLS, s.CA, s.Cert, s.Key, Password, MessageMax), 0o600))
 	var mapper process
-	mapper.start(t, s.dir, testenv.Installed(t, "epmd", "rabbitmq-server"), "-address", "127.0.0.1", "-port", mapperPort)
+	mapper.start(t, s.dir, filepath.Join(s.erlang, "epmd"), "-address", "127.0.0.1", "-port", mapperPort)
 	t.Cleanup(mapper.kill)
 	s.env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "LANG=C.UTF-8", "ERL_EPMD_PORT=" + mapperPort, "ERL_EPMD_ADDRESS=127.0.0.1",
+		"PATH=" + s.erlang + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "LANG=C.UTF-8",
+		"ERL_EPMD_PORT=" + mapperPort, "ERL_EPMD_ADDRESS=127.0.0.1",
 		"ERL_FLAGS=-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +S 2 +sbwt none +sbwtdcpu none +sbwtdio none",
-		"RABBITMQ_NODENAME=test@localhost", fmt.Sprint("RABBITMQ_DIST_PORT=", reserve(t)), "RABBITMQ_CONFIG_FILE=" + config,
+		"RABBITMQ_NODENAME=test@localhost", fmt.Sprint("RABBITMQ_DIST_PORT=", s.portErlang), "RABBITMQ_CONFIG_FILE=" + config,
 		"RABBITMQ_CONF_ENV_FILE=" + s.dir + "/env", "RABBITMQ_ADVANCED_CONFIG_FILE=" + s.dir + "/advanced.config", "RABBITMQ_ENABLED_PLUGINS_FILE=" + s.dir + "/plugins",
 		"RABBITMQ_MNESIA_BASE=" + s.dir + "/data", "RABBITMQ_LOG_BASE=" + s.dir, "RABBITMQ_LOGS=-",
 		"RUNNING_UNDER_SYSTEMD=true", // the script then replaces itself with the server, so that Kill reaches it
@@ -82,14 +93,10 @@ func (s *RabbitMQ) SecureURL(queue string) string {
 // Start returns when the server answers.
 func (s *RabbitMQ) Start() {
 	s.start(s.t, s.dir, s.path)
-	for end := time.Now().Add(5 * startWithin); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		if conn, err := amqp.Dial(fmt.Sprintf("amqp://test:%s@127.0.0.1:%d/?heartbeat=600", Password, s.port)); err == nil {
-			s.conn = conn
-			return
-		}
-	}
-	s.kill()
-	require.Fail(s.t, "rabbitmq-server does not answer", "%s", s.log.String())
+	s.await(s.t, func() (err error) {
+		s.conn, err = amqp.Dial(fmt.Sprintf("amqp://test:%s@127.0.0.1:%d/?heartbeat=600", Password, s.port))
+		return err
+	})
 }
 
 // Kill ends the server with SIGKILL, after it has stored the queues of Create. RabbitMQ 3 confirms
@@ -119,6 +126,24 @@ func (s *RabbitMQ) hasStored(queue string) bool {
 	return false
 }
 
+// Disconnect closes the connections of a user.
+func (s *RabbitMQ) Disconnect(user string) {
+	s.evaluate(`[catch rabbit_networking:close_connection(P, "test") || P <- rabbit_networking:local_connections(),
+		(catch rabbit_reader:info(P, [user])) =:= [{user, <<%q>>}]], ok`, user)
+}
+
+// evaluate runs Erlang code in the server that must return ok. rabbitmqctl needs seconds to start.
+func (s *RabbitMQ) evaluate(format string, args ...any) {
+	cookie, err := os.ReadFile(filepath.Join(s.dir, ".erlang.cookie"))
+	require.NoError(s.t, err)
+	addr := fmt.Sprint("127.0.0.1:", s.portErlang)
+	call := exec.Command(filepath.Join(s.erlang, "erl_call"), "-address", addr, "-c", string(cookie), "-R", "-e")
+	call.Stdin = strings.NewReader(fmt.Sprintf(format, args...) + ".\n")
+	out, err := call.CombinedOutput()
+	require.NoError(s.t, err, "%s", out)
+	require.Equal(s.t, "{ok, ok}", strings.TrimSpace(string(out)))
+}
+
 // Channel opens a channel.
 func (s *RabbitMQ) Channel() *amqp.Channel {
 	ch, err := s.conn.Channel()
@@ -135,6 +160,19 @@ func (s *RabbitMQ) Create(queue string) {
 	_, err := ch.QueueDeclare(queue, true, false, false, false, nil)
 	require.NoError(s.t, err)
 	s.newest = queue
+}
+
+// CreateLimited declares a quorum queue that drops a message after 20 deliveries. That is the
+// default of RabbitMQ 4, and RabbitMQ 3 gets it as an argument.
+func (s *RabbitMQ) CreateLimited(queue string) {
+	ch := s.Channel()
+	defer ch.Close()
+	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum}
+	if !Real() {
+		args["x-delivery-limit"] = 20
+	}
+	_, err := ch.QueueDeclare(queue, true, false, false, false, args)
+	require.NoError(s.t, err)
 }
 
 // Send publishes persistent messages with a message_id. The headers of a request become its properties.

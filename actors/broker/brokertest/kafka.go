@@ -28,14 +28,20 @@ const (
 	kafkaWithin     = 5 * time.Minute // one method
 )
 
+// kafkaClients has the methods that work with kfake and with a real server.
+type kafkaClients struct {
+	Hosts []string
+
+	t      testing.TB
+	secure *tls.Config
+}
+
 // Kafka is a kfake cluster of two brokers with its data in a folder.
 type Kafka struct {
+	kafkaClients
 	Cluster *kfake.Cluster // Start replaces it
-	Hosts   []string
 
-	t          testing.TB
 	opts       []kfake.Opt
-	secure     *tls.Config
 	disconnect context.CancelFunc
 }
 
@@ -44,9 +50,11 @@ func NewKafka(t testing.TB, opts ...kfake.Opt) *Kafka { return NewKafkaTLS(t, ni
 
 // NewKafkaTLS starts a cluster whose options include kfake.TLS.
 func NewKafkaTLS(t testing.TB, client *tls.Config, opts ...kfake.Opt) *Kafka {
-	s := &Kafka{t: t, secure: client, opts: append([]kfake.Opt{
+	s := &Kafka{kafkaClients: kafkaClients{t: t, secure: client}, opts: append([]kfake.Opt{
 		kfake.Ports(reserve(t), reserve(t)), kfake.DataDir(t.TempDir()), kfake.DefaultNumPartitions(KafkaPartitions),
 		kfake.EnableSASL(), kfake.Superuser("PLAIN", kafkaUser, Password),
+		kfake.EnableACLs(), kfake.User("PLAIN", SourceUser, Password), kfake.User("PLAIN", SinkUser, Password),
+		kfake.User("PLAIN", OtherUser, Password),
 		kfake.BrokerConfigs(map[string]string{"message.max.bytes": strconv.Itoa(MessageMax)}),
 	}, opts...)}
 	s.Start()
@@ -56,7 +64,7 @@ func NewKafkaTLS(t testing.TB, client *tls.Config, opts ...kfake.Opt) *Kafka {
 }
 
 // URL has the first broker, which advertises the other one.
-func (s *Kafka) URL(topic string) string {
+func (s *kafkaClients) URL(topic string) string {
 	scheme := broker.Kafka
 	if s.secure != nil {
 		scheme += "s"
@@ -97,7 +105,7 @@ func (l kafkaListener) Accept() (net.Conn, error) {
 }
 
 // With calls use with a client that has all rights.
-func (s *Kafka) With(use func(context.Context, *kgo.Client), opts ...kgo.Opt) {
+func (s *kafkaClients) With(use func(context.Context, *kgo.Client), opts ...kgo.Opt) {
 	cl, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(s.Hosts...), kgo.SASL(plain.Auth{User: kafkaUser, Pass: Password}.AsMechanism()), kgo.DialTLSConfig(s.secure),
 		kgo.DisableClientMetrics(), kgo.MetadataMinAge(100 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond),
@@ -111,7 +119,7 @@ func (s *Kafka) With(use func(context.Context, *kgo.Client), opts ...kgo.Opt) {
 }
 
 // Create creates a topic with KafkaPartitions.
-func (s *Kafka) Create(topic string) {
+func (s *kafkaClients) Create(topic string) {
 	s.With(func(ctx context.Context, cl *kgo.Client) {
 		if _, err := kadm.NewClient(cl).CreateTopic(ctx, KafkaPartitions, 1, nil, topic); !errors.Is(err, kerr.TopicAlreadyExists) {
 			require.NoError(s.t, err)
@@ -120,7 +128,7 @@ func (s *Kafka) Create(topic string) {
 }
 
 // Send writes to the partitions in turn.
-func (s *Kafka) Send(topic string, all ...broker.Record) {
+func (s *kafkaClients) Send(topic string, all ...broker.Record) {
 	s.With(func(ctx context.Context, cl *kgo.Client) {
 		for batch := range slices.Chunk(all, PlainBatch) {
 			records := make([]*kgo.Record, len(batch))
@@ -139,7 +147,7 @@ func (s *Kafka) Send(topic string, all ...broker.Record) {
 }
 
 // Read returns the committed messages, with PARTITION-OFFSET as their positions.
-func (s *Kafka) Read(topic string) (all []broker.Message) {
+func (s *kafkaClients) Read(topic string) (all []broker.Message) {
 	s.With(func(ctx context.Context, cl *kgo.Client) {
 		listed, err := kadm.NewClient(cl).ListCommittedOffsets(ctx, topic)
 		require.NoError(s.t, err)
@@ -169,8 +177,23 @@ func (s *Kafka) Read(topic string) (all []broker.Message) {
 	return all
 }
 
+// Lead calls during while a plain consumer of a user is the first member of a group.
+func (s *kafkaClients) Lead(user, topic, group string, during func()) {
+	assigned, lead := context.WithTimeout(context.Background(), kafkaWithin)
+	defer lead()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(s.Hosts...), kgo.SASL(plain.Auth{User: user, Pass: Password}.AsMechanism()),
+		kgo.DisableClientMetrics(), kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.Balancers(kgo.RangeBalancer()),
+		kgo.HeartbeatInterval(200*time.Millisecond),
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { lead() }))
+	require.NoError(s.t, err)
+	defer cl.Close()
+	<-assigned.Done()
+	require.ErrorIs(s.t, assigned.Err(), context.Canceled)
+	during()
+}
+
 // Drain commits after each poll.
-func (s *Kafka) Drain(topic string, n int) {
+func (s *kafkaClients) Drain(topic string, n int) {
 	s.With(func(ctx context.Context, cl *kgo.Client) {
 		for n > 0 {
 			fetches := cl.PollRecords(ctx, min(n, PlainBatch))

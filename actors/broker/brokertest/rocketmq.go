@@ -18,12 +18,26 @@ import (
 	"github.com/open-autoglm/autoglm/actors/broker/rocketmq/fake"
 )
 
-const rocketmqQueues = 2 // of a topic, on each broker
+const (
+	rocketmqQueues = 2 // of a topic, on each broker
+	rocketmqAdmin  = "autoglm"
+)
+
+// rocketmqClients has the methods that work with the fake and with a real server.
+type rocketmqClients struct {
+	t                  testing.TB
+	scheme, nameServer string
+}
+
+func newRocketMQClients(t testing.TB, scheme, nameServer string) rocketmqClients {
+	quietRocketMQ()
+	return rocketmqClients{t, scheme, nameServer}
+}
 
 // RocketMQ is a fake cluster with a name server and two brokers. Send and Drain use the official client.
 type RocketMQ struct {
 	*fake.Cluster
-	t testing.TB
+	rocketmqClients
 }
 
 var quietRocketMQ = sync.OnceFunc(func() { rlog.SetLogLevel("fatal") })
@@ -33,23 +47,22 @@ func NewRocketMQ(t testing.TB) *RocketMQ { return NewRocketMQWith(t, fake.Config
 
 // NewRocketMQWith starts a cluster. It sets the addresses, the keys and the size limit of the configuration.
 func NewRocketMQWith(t testing.TB, config fake.Config) *RocketMQ {
-	quietRocketMQ()
 	addr := func() string { return fmt.Sprint("127.0.0.1:", reserve(t)) }
 	config.NameServer, config.Brokers = addr(), []string{addr(), addr()}
-	config.AccessKey, config.SecretKey, config.MessageMax = "autoglm", Password, MessageMax
-	s := &RocketMQ{Cluster: fake.New(config), t: t}
+	config.AccessKey, config.SecretKey, config.MessageMax = rocketmqAdmin, Password, MessageMax
+	scheme := broker.RocketMQ
+	if config.TLS != nil {
+		scheme += "s"
+	}
+	s := &RocketMQ{fake.New(config), newRocketMQClients(t, scheme, config.NameServer)}
 	s.Start()
 	t.Cleanup(s.Kill)
 	return s
 }
 
 // URL has the name server.
-func (s *RocketMQ) URL(topic string) string {
-	scheme := broker.RocketMQ
-	if s.TLS != nil {
-		scheme += "s"
-	}
-	return fmt.Sprintf("%s://%s@%s/%s", scheme, s.AccessKey, s.NameServer, topic)
+func (s *rocketmqClients) URL(topic string) string {
+	return fmt.Sprintf("%s://%s@%s/%s", s.scheme, rocketmqAdmin, s.nameServer, topic)
 }
 
 // Start listens again.
@@ -58,13 +71,13 @@ func (s *RocketMQ) Start() { require.NoError(s.t, s.Cluster.Start()) }
 // Create creates a topic with four queues in total.
 func (s *RocketMQ) Create(topic string) { s.CreateTopic(topic, rocketmqQueues) }
 
-func (s *RocketMQ) credentials() primitive.Credentials {
-	return primitive.Credentials{AccessKey: s.AccessKey, SecretKey: s.SecretKey}
+func (s *rocketmqClients) credentials() primitive.Credentials {
+	return primitive.Credentials{AccessKey: rocketmqAdmin, SecretKey: Password}
 }
 
 // Send writes each batch to the next queue. Without a name server, the client would ask a public host for one.
-func (s *RocketMQ) Send(topic string, all ...broker.Record) {
-	p, err := producer.NewDefaultProducer(producer.WithNameServer([]string{s.NameServer}), producer.WithCredentials(s.credentials()),
+func (s *rocketmqClients) Send(topic string, all ...broker.Record) {
+	p, err := producer.NewDefaultProducer(producer.WithNameServer([]string{s.nameServer}), producer.WithCredentials(s.credentials()),
 		producer.WithInstanceName(rand.Text()), producer.WithRetry(0), producer.WithSendMsgTimeout(startWithin))
 	require.NoError(s.t, err)
 	require.NoError(s.t, p.Start())
@@ -87,8 +100,10 @@ func (s *RocketMQ) Send(topic string, all ...broker.Record) {
 }
 
 // Read returns the stored messages. Their headers include the system properties.
-func (s *RocketMQ) Read(topic string) (all []broker.Message) {
-	for _, stored := range s.Messages(topic) {
+func (s *RocketMQ) Read(topic string) []broker.Message { return rocketmqMessages(s.Messages(topic)) }
+
+func rocketmqMessages(decoded []*primitive.MessageExt) (all []broker.Message) {
+	for _, stored := range decoded {
 		m := broker.Message{Key: stored.GetKeys(), Body: stored.Body}
 		for name, value := range stored.GetProperties() {
 			m.Headers = append(m.Headers, broker.Header{Name: name, Value: value})
@@ -99,8 +114,8 @@ func (s *RocketMQ) Read(topic string) (all []broker.Message) {
 }
 
 // Drain uses a push consumer, which commits in the background.
-func (s *RocketMQ) Drain(topic string, n int) {
-	c, err := consumer.NewPushConsumer(consumer.WithNameServer([]string{s.NameServer}), consumer.WithCredentials(s.credentials()),
+func (s *rocketmqClients) Drain(topic string, n int) {
+	c, err := consumer.NewPushConsumer(consumer.WithNameServer([]string{s.nameServer}), consumer.WithCredentials(s.credentials()),
 		consumer.WithInstance(rand.Text()), consumer.WithGroupName("plain-"+topic), consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 		consumer.WithPullBatchSize(PlainBatch), consumer.WithConsumeMessageBatchMaxSize(PlainBatch))
 	require.NoError(s.t, err)

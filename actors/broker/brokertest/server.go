@@ -38,11 +38,21 @@ const (
 
 // Servers start a server of each broker, by scheme.
 var Servers = map[string]func(testing.TB) Server{
-	broker.Kafka:    func(t testing.TB) Server { return NewKafka(t) },
-	broker.RocketMQ: func(t testing.TB) Server { return NewRocketMQ(t) },
-	broker.Redis:    func(t testing.TB) Server { return NewRedis(t) },
-	broker.AMQP:     func(t testing.TB) Server { return NewRabbitMQ(t) },
-	broker.NATS:     func(t testing.TB) Server { return NewNATS(t) },
+	broker.Kafka: func(t testing.TB) Server {
+		if Real() {
+			return NewRealKafka(t)
+		}
+		return NewKafka(t)
+	},
+	broker.RocketMQ: func(t testing.TB) Server {
+		if Real() {
+			return NewRealRocketMQ(t)
+		}
+		return NewRocketMQ(t)
+	},
+	broker.Redis: func(t testing.TB) Server { return NewRedis(t) },
+	broker.AMQP:  func(t testing.TB) Server { return NewRabbitMQ(t) },
+	broker.NATS:  func(t testing.TB) Server { return NewNATS(t) },
 }
 
 // Together runs subtests at the same time, each with its own fixture. They mostly wait, so -parallel does not limit them.

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
+	"strconv"
+	"strings"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -67,21 +70,60 @@ func (l *amqpLink) abortWith(ctx context.Context) (stop func() bool) {
 
 // ensureQueue creates a durable queue if there is none. An existing queue keeps its arguments.
 func (l *amqpLink) ensureQueue(name, queueType string) error {
-	probe, err := l.conn.Channel() // the broker closes it if the queue is missing
+	err := l.onNewChannel(func(ch *amqp.Channel) (amqp.Queue, error) {
+		return ch.QueueDeclarePassive(name, true, false, false, false, nil)
+	})
+	if hasAMQPCode(err, amqp.AccessRefused) {
+		// From RabbitMQ 4.2.6 on, the check needs a right on the queue, which a publisher may lack.
+		// If the queue is missing, the broker returns the messages.
+		return nil
+	}
+	if !hasAMQPCode(err, amqp.NotFound) {
+		return err
+	}
+	version, _ := l.conn.Properties["version"].(string)
+	for _, args := range amqpQueueArguments(version, queueType) {
+		err = l.onNewChannel(func(ch *amqp.Channel) (amqp.Queue, error) {
+			return ch.QueueDeclare(name, true, false, false, false, args)
+		})
+		if !hasAMQPCode(err, amqp.PreconditionFailed) {
+			break
+		}
+	}
+	return err
+}
+
+// amqpQueueArguments returns the arguments for a new queue, in the order in which they are tried.
+// RabbitMQ 4 gives quorum queues a delivery limit, which -1 switches off. RabbitMQ 3 has no default
+// limit and does not know that value. The default queue type of a server may refuse the argument.
+func amqpQueueArguments(serverVersion, queueType string) []amqp.Table {
+	plain := amqp.Table{}
+	if queueType != "" {
+		plain[amqp.QueueTypeArg] = queueType
+	}
+	first, _, _ := strings.Cut(serverVersion, ".")
+	if major, _ := strconv.Atoi(first); major < 4 || queueType == amqp.QueueTypeClassic {
+		return []amqp.Table{plain}
+	}
+	unlimited := maps.Clone(plain)
+	unlimited["x-delivery-limit"] = int32(-1)
+	return []amqp.Table{unlimited, plain}
+}
+
+// onNewChannel gives a declaration its own channel, because the broker closes it after a refusal.
+func (l *amqpLink) onNewChannel(declare func(*amqp.Channel) (amqp.Queue, error)) error {
+	ch, err := l.conn.Channel()
 	if err != nil {
 		return err
 	}
-	defer probe.Close()
-	_, err = probe.QueueDeclarePassive(name, true, false, false, false, nil)
-	if e, ok := errors.AsType[*amqp.Error](err); !ok || e.Code != amqp.NotFound {
-		return err
-	}
-	args := amqp.Table{}
-	if queueType != "" {
-		args[amqp.QueueTypeArg] = queueType
-	}
-	_, err = l.channel.QueueDeclare(name, true, false, false, false, args)
+	defer ch.Close()
+	_, err = declare(ch)
 	return err
+}
+
+func hasAMQPCode(err error, code int) bool {
+	e, ok := errors.AsType[*amqp.Error](err)
+	return ok && e.Code == code
 }
 
 // cause returns the broker's reason if it has closed the channel, otherwise err.
@@ -114,10 +156,12 @@ func amqpError(op, queue string, err error) error {
 	f := unavailable(op, queue, err)
 	switch e, ok := errors.AsType[*amqp.Error](err); {
 	case errors.Is(err, errUnroutable):
-		return f.WithRemedy("bind a queue for this routing key, or give the exchange an alternate exchange")
+		return f.WithRemedy("create the queue; with an exchange, bind a queue for this routing key, or set an alternate exchange")
 	case errors.Is(err, errRejected):
 		return f.WithRemedy("check whether the queue has reached its length limit")
 	case !ok:
+	case e.Code == amqp.AccessRefused && strings.Contains(e.Reason, "access to"):
+		return f.WithRemedy("give the user the permissions in docs/brokers/rabbitmq.md")
 	case e.Code == amqp.AccessRefused || e.Code == amqp.NotAllowed:
 		return f.WithRemedy("check the user and the vhost in the URL, the password, and the permissions of the user")
 	case e.Code == amqp.NotFound:

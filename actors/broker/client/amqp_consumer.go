@@ -28,7 +28,8 @@ type amqpConsumer struct {
 
 	size       int // of the fetches that the subscription is for; 0: there is none
 	deliveries <-chan amqp.Delivery
-	left       []amqp.Delivery // of the previous subscription
+	left       []*amqp.Delivery // received and not fetched yet
+	renewal    amqpRenewal
 
 	fetched, acked uint64 // numbers of messages; acked <= fetched
 	highest        uint64 // acknowledged delivery tag; tags count from 1, so acked <= highest
@@ -43,6 +44,7 @@ func consumeAMQP(ctx context.Context, e endpoint, g Group) (broker.Consumer, err
 	out := amqpPublisher{endpoint: e, name: g.Member, password: g.Password}
 	c := &amqpConsumer{link: link, queue: e.Topic, group: g.Name, dead: out, replies: out}
 	c.replies.optional = true
+	c.renewal = amqpRenewal{out: out, atRisk: map[uint64]bool{}}
 	if err := c.failed(link.ensureQueue(e.Topic, e.Params.Get("queue_type"))); err != nil {
 		_ = c.Close()
 		return nil, err
@@ -50,37 +52,56 @@ func consumeAMQP(ctx context.Context, e endpoint, g Group) (broker.Consumer, err
 	return c, nil
 }
 
-func (c *amqpConsumer) Fetch(ctx context.Context, n int) (all []broker.Message, _ error) {
-	defer func() { c.fetched += uint64(len(all)) }()
-	if len(c.left) == 0 && (n > c.size || n < c.size/2) {
-		if err := c.subscribe(ctx, n); err != nil {
-			return nil, c.failed(err)
-		}
+func (c *amqpConsumer) Fetch(ctx context.Context, n int) (all []broker.Message, err error) {
+	err = c.Hold(ctx)
+	if err == nil && len(c.left) == 0 && (n > c.size || n < c.size/2) {
+		err = c.failed(c.subscribe(ctx, n))
 	}
-	if k := min(n, len(c.left)); k > 0 {
-		for _, d := range c.left[:k] {
-			all = append(all, amqpMessage(&d))
-		}
-		c.left = slices.Delete(c.left, 0, k)
-		return all, nil
+	if err == nil {
+		err = c.failed(c.receive(ctx, n, broker.FetchWait))
 	}
-	timer := time.NewTimer(broker.FetchWait)
+	if err == nil {
+		err = c.renew(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	n = min(n, len(c.left))
+	for _, d := range c.left[:n] {
+		all = append(all, amqpMessage(d))
+	}
+	c.left, c.fetched = slices.Delete(c.left, 0, n), c.fetched+uint64(n)
+	return all, nil
+}
+
+// receive fills left with up to n deliveries. It waits only for the first one.
+func (c *amqpConsumer) receive(ctx context.Context, n int, wait time.Duration) error {
+	if len(c.left) > 0 {
+		wait = amqpLinger
+	}
+	timer := time.NewTimer(wait)
 	defer timer.Stop()
-	for len(all) < n {
+	for len(c.left) < n {
 		select {
 		case d, open := <-c.deliveries:
 			if !open {
-				return nil, c.failed(errors.New("the broker cancelled the consumer, for example because the queue was deleted"))
+				return errors.New("the broker cancelled the consumer, for example because the queue was deleted")
 			}
-			all = append(all, amqpMessage(&d))
+			c.keep(&d)
 			timer.Reset(amqpLinger)
 		case <-timer.C:
-			return all, nil
+			return nil
 		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
-	return all, nil
+	return nil
+}
+
+func (c *amqpConsumer) keep(d *amqp.Delivery) {
+	if c.left = append(c.left, d); amqpNeedsRenewal(d) {
+		c.renewal.atRisk[d.DeliveryTag] = true
+	}
 }
 
 // subscribe lets the broker send two fetches ahead, which bounds the memory. A prefetch limit applies only to new subscriptions.
@@ -99,7 +120,7 @@ func (c *amqpConsumer) subscribe(ctx context.Context, size int) error {
 			return err
 		}
 		for d := range c.deliveries {
-			c.left = append(c.left, d)
+			c.keep(&d)
 		}
 	}
 	c.size, c.deliveries = size, next
@@ -115,6 +136,9 @@ func amqpMessage(d *amqp.Delivery) broker.Message {
 		}
 	}
 	m.Key, _ = m.Header(broker.HeaderKey)
+	if _, renewed := d.Headers[broker.HeaderRedelivered]; renewed {
+		m.Redelivered = true
+	}
 	if d.ReplyTo != "" {
 		m.ReplyTo = broker.ReplyTo{Topic: d.ReplyTo, Correlation: d.CorrelationId}
 	}
@@ -138,7 +162,9 @@ func (c *amqpConsumer) Ack(ctx context.Context, done []broker.Message) error {
 	defer c.link.abortWith(ctx)()
 	var last uint64
 	for i := range done {
-		last = max(last, done[i].Raw.(*amqp.Delivery).DeliveryTag)
+		tag := done[i].Raw.(*amqp.Delivery).DeliveryTag
+		last = max(last, tag)
+		delete(c.renewal.atRisk, tag)
 	}
 	c.acked, c.highest = c.acked+uint64(len(done)), max(c.highest, last)
 	if last > 0 && c.acked == c.highest { // no earlier message is open, so one frame is enough
@@ -177,12 +203,21 @@ func amqpDeadLetter(r broker.Refused, source string) amqp.Publishing {
 	} else {
 		headers[broker.HeaderTruncated] = strconv.Itoa(len(d.Body))
 	}
-	delete(headers, "CC")
 	for _, h := range r.Notes(source) {
 		headers[h.Name] = h.Value
 	}
-	return amqp.Publishing{Headers: headers, Body: d.Body, DeliveryMode: amqp.Persistent, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,
-		Priority: d.Priority, CorrelationId: d.CorrelationId, ReplyTo: d.ReplyTo, MessageId: d.MessageId, Timestamp: d.Timestamp, Type: d.Type, AppId: d.AppId}
+	return amqpCopy(d, headers)
+}
+
+// amqpCopy returns a persistent copy with other headers. It has no expiration, no further routing
+// keys, and no user id, which the broker accepts only from that user.
+func amqpCopy(d *amqp.Delivery, headers amqp.Table) amqp.Publishing {
+	delete(headers, "CC")
+	return amqp.Publishing{
+		Headers: headers, Body: d.Body, DeliveryMode: amqp.Persistent, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,
+		Priority: d.Priority, CorrelationId: d.CorrelationId, ReplyTo: d.ReplyTo, MessageId: d.MessageId, Timestamp: d.Timestamp,
+		Type: d.Type, AppId: d.AppId,
+	}
 }
 
 // amqpSize is an upper bound of the encoded size of a header's value.
@@ -227,10 +262,7 @@ func (c *amqpConsumer) replyOneByOne(ctx context.Context, all []publishing) erro
 	return nil
 }
 
-func isInternalError(err error) bool {
-	e, ok := errors.AsType[*amqp.Error](err)
-	return ok && e.Code == amqp.InternalError
-}
+func isInternalError(err error) bool { return hasAMQPCode(err, amqp.InternalError) }
 
 // Hold only checks the channel: messages stay with it until the broker closes it after its consumer_timeout.
 func (c *amqpConsumer) Hold(context.Context) error {
@@ -248,7 +280,7 @@ func (c *amqpConsumer) Behind(ctx context.Context) (int64, error) {
 }
 
 func (c *amqpConsumer) Close() error {
-	return errors.Join(c.link.close(), c.dead.Close(), c.replies.Close())
+	return errors.Join(c.link.close(), c.dead.Close(), c.replies.Close(), c.renewal.out.Close())
 }
 
 func (c *amqpConsumer) failed(err error) error {

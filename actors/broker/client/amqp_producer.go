@@ -113,22 +113,22 @@ func (p *amqpPublisher) confirmed(ctx context.Context, all []publishing) (err er
 			return err
 		}
 	}
-	refused := map[string]bool{} // by id
+	accepted, returned := make([]bool, len(all)), map[string]bool{} // by index, and by id
 	for i, c := range confirms {
 		stored, ended := c.WaitContext(ctx)
 		if ended != nil || !stored && p.link.channel.IsClosed() {
 			return cmp.Or(ended, error(amqp.ErrClosed))
 		}
-		if !stored && !p.optional {
-			refused[all[i].MessageId], err = true, errRejected
+		if accepted[i] = stored || p.optional; !accepted[i] {
+			err = errRejected
 		}
 	}
 	for len(p.returned) > 0 { // the broker returns a message before it confirms it
 		r := <-p.returned
-		refused[r.MessageId], err = true, fmt.Errorf("%w with the routing key %q", errUnroutable, r.RoutingKey)
+		returned[r.MessageId], err = true, fmt.Errorf("%w with the routing key %q", errUnroutable, r.RoutingKey)
 	}
 	for i := range all {
-		all[i].stored = !refused[all[i].MessageId]
+		all[i].stored = accepted[i] && !returned[all[i].MessageId]
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,6 +28,8 @@ type kafkaConsumer struct {
 	mark    string          // kafkaMark(topicID)
 	starts  map[int32]int64 // of the partitions that had no offset when the source was new
 	joined  chan error      // result of the first attempt to join
+
+	partitions atomic.Int32 // of the topic
 
 	cl           *kgo.Client
 	running      context.Context // of cl
@@ -170,6 +173,9 @@ func (c *kafkaConsumer) Behind(ctx context.Context) (lag int64, err error) {
 	topic, err := c.describe(ctx, c.cl, c.Topic)
 	if err == nil && topic.TopicID != c.topicID {
 		err = errKafkaRecreated
+	}
+	if err == nil {
+		err = c.checkAssignment(ctx, int32(len(topic.Partitions)))
 	}
 	if err != nil {
 		return 0, c.readFailed(err)

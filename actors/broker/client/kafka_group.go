@@ -75,6 +75,7 @@ func (c *kafkaConsumer) inspect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.partitions.Store(int32(len(topic.Partitions)))
 	if c.topicID, c.mark = topic.TopicID, kafkaMark(topic.TopicID); c.group.Joined {
 		return nil
 	}
@@ -101,7 +102,8 @@ func (c *kafkaConsumer) groupOptions() []kgo.Opt {
 	}
 	return []kgo.Opt{
 		kgo.ConsumerGroup(c.group.Name), kgo.InstanceID(kafkaInstanceID(c.group.Member)), kgo.DisableAutoCommit(),
-		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer()), kgo.HeartbeatInterval(time.Second), kgo.WithHooks(c),
+		kgo.Balancers(kafkaBalancer{kgo.RangeBalancer(), &c.partitions}, kafkaBalancer{kgo.RoundRobinBalancer(), &c.partitions}),
+		kgo.HeartbeatInterval(time.Second), kgo.WithHooks(c),
 		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { c.reportJoin(nil) }),
 		kgo.OnPartitionsRevoked(revoke), kgo.OnPartitionsLost(revoke), kgo.OnOffsetsFetched(c.track), kgo.AdjustFetchOffsetsFn(c.seek),
 	}

@@ -162,6 +162,19 @@ func natsMessage(raw *nats.Msg, inbox string) broker.Message {
 	return m
 }
 
+// denied returns the server's refusal of a subscription, or of a request for messages. The server
+// reports these apart from any call. It ignores a refused reply, whose sender chose the subject.
+func (l *natsLink) denied() error {
+	last := l.conn.LastError()
+	if !errors.Is(last, nats.ErrPermissionViolation) {
+		return nil
+	}
+	if text := last.Error(); strings.Contains(text, "for Subscription to") || strings.Contains(text, `for Publish to "$JS.`) {
+		return l.failed("nats.read", errors.New("the source receives no messages"))
+	}
+	return nil
+}
+
 // failed says what to do about an error; nil for nil.
 func (l *natsLink) failed(op string, err error) error {
 	if err == nil {

@@ -107,6 +107,9 @@ func (c *natsConsumer) Fetch(_ context.Context, n int) ([]broker.Message, error)
 	if err != nil && !errors.Is(err, nats.ErrTimeout) && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, c.failed("nats.read", err)
 	}
+	if len(got) == 0 {
+		return nil, c.denied()
+	}
 	all := make([]broker.Message, len(got))
 	for i, raw := range got {
 		meta, err := raw.Metadata()

@@ -52,7 +52,9 @@ func (s *natsSubscriber) Fetch(ctx context.Context, n int) (all []broker.Message
 		m.Position = m.ID
 		all = append(all, m)
 	}
-	s.held = len(all)
+	if s.held = len(all); len(all) == 0 {
+		return nil, s.denied()
+	}
 	return all, nil
 }
 

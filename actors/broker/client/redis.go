@@ -257,6 +257,7 @@ func redisError(op, stream string, err error) error {
 		"WRONGPASS":  "check the user in the URL and the password",
 		"NOAUTH":     "set the password with password_env or password_file",
 		"NOPERM":     "allow the user the commands and keys in docs/brokers/redis.md",
+		"EXECABORT":  "allow the user the commands and keys in docs/brokers/redis.md", // The cause is not in the reply.
 		"FENCED":     "after a restore from a backup, delete the sink and create it again",
 		"READONLY":   "use the address of the primary server",
 		"WRONGTYPE":  "use the name of a stream: this key has another type",

@@ -16,6 +16,12 @@ import (
 // rocketmqParallel bounds the concurrent requests of one call, except pulls.
 const rocketmqParallel = 16
 
+// rocketmqRights are the permissions that an operation needs.
+var rocketmqRights = map[string]string{
+	"rocketmq.read": "Sub and Get on the topic, and Sub on the group",
+	opRocketMQWrite: "Pub on the topic",
+}
+
 func newRocketMQ(e endpoint, secret string) *rocketmq.Client {
 	return &rocketmq.Client{
 		NameServers: e.Hosts, AccessKey: e.User, SecretKey: secret,
@@ -41,7 +47,11 @@ func rocketmqFailed(op, topic string, err error) error {
 	f := unavailable(op, topic, err)
 	switch {
 	case rocketmq.HasCode(err, rocketmq.NoPermission), strings.Contains(err.Error(), "AclException"): // RocketMQ 4 has no code for it
-		return f.WithRemedy("check the access key in the URL, the secret key (the password), and their permissions for the topic and the group")
+		return f.WithRemedy("check the access key in the URL, the secret key (the password), and their permissions: %s", rocketmqRights[op])
+	case rocketmq.IsUnreplicated(err):
+		return f.WithRemedy("start the replica of the broker, or set brokerRole=ASYNC_MASTER; the stored messages are not sent again")
+	case rocketmq.HasCode(err, rocketmq.FlushTimeout):
+		return f.WithRemedy("check the disk of the broker, or raise its syncFlushTimeout")
 	case rocketmq.HasCode(err, rocketmq.NoTopic):
 		return f.WithRemedy("create the topic with mqadmin updateTopic, or check its name")
 	case rocketmq.HasCode(err, rocketmq.NoGroup):

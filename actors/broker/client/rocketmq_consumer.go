@@ -207,7 +207,7 @@ func (c *rocketmqConsumer) Ack(ctx context.Context, done []broker.Message) error
 
 // DeadLetter sends ordinary messages, because the dead-letter queue of a group cannot carry a reason.
 func (c *rocketmqConsumer) DeadLetter(ctx context.Context, topic, source string, all []broker.Refused) error {
-	return sendDeadLetters(ctx, &rocketmqProducer{cl: c.cl, topic: topic}, source, all)
+	return sendDeadLetters(ctx, &rocketmqProducer{cl: c.cl, topic: topic, deadLetters: true}, source, all)
 }
 
 // Hold keeps the membership in the group.

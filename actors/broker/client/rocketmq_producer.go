@@ -10,6 +10,7 @@ import (
 	"hash/fnv"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
@@ -27,6 +28,8 @@ type rocketmqProducer struct {
 	topic    string
 	queues   []rocketmq.Queue
 	routedAt time.Time
+
+	deadLetters bool // A source cannot remember stored records, so the master alone confirms them.
 }
 
 func produceRocketMQ(ctx context.Context, e endpoint, w Writer) (broker.Producer, error) {
@@ -48,29 +51,55 @@ func (p *rocketmqProducer) route(ctx context.Context) (err error) {
 	return rocketmqFailed(opRocketMQWrite, p.topic, err)
 }
 
-// Send writes to the queues concurrently, and to each queue in order.
+// Send writes to the queues concurrently, and to each queue in order. After an error it names the
+// stored records. They include those that only the master has: a repeat would add duplicates there,
+// and the replica copies the first message anyway when it is back.
 func (p *rocketmqProducer) Send(ctx context.Context, b broker.Batch) error {
-	if err := p.route(ctx); err != nil {
+	stored, err := p.send(ctx, b.Records)
+	if _, large := errors.AsType[*broker.TooLargeError](err); err == nil || large {
 		return err
 	}
-	messages, sizes := map[int][]rocketmq.Outgoing{}, map[int][]int{}
-	for _, r := range b.Records {
+	if p.deadLetters && rocketmq.IsUnreplicated(err) {
+		return nil
+	}
+	return &broker.PartialError{Stored: stored, Err: err}
+}
+
+func (p *rocketmqProducer) send(ctx context.Context, all []broker.Record) (stored []string, err error) {
+	if err := p.route(ctx); err != nil {
+		return nil, err
+	}
+	messages, records := map[int][]rocketmq.Outgoing{}, map[int][]broker.Record{}
+	for _, r := range all {
 		if r.ID == "" { // a dead letter
 			r.ID = rand.Text()
 		}
 		at := rocketmqQueueOf(&r, len(p.queues))
 		if at < 0 || at >= len(p.queues) {
-			return fault.New(fault.Unavailable, opRocketMQWrite, p.topic, "the topic has no writable queue %d", at).WithRemedy("add queues, or use a partition from 0 to %d", len(p.queues)-1)
+			return nil, fault.New(fault.Unavailable, opRocketMQWrite, p.topic, "the topic has no writable queue %d", at).
+				WithRemedy("add queues, or use a partition from 0 to %d", len(p.queues)-1)
 		}
-		messages[at], sizes[at] = append(messages[at], rocketmqOutgoing(&r)), append(sizes[at], r.Size())
+		messages[at], records[at] = append(messages[at], rocketmqOutgoing(&r)), append(records[at], r)
 	}
-	return rocketmqEach(slices.Collect(maps.Keys(messages)), func(at int) error {
+	var mu sync.Mutex
+	var unreplicated error // Other errors have precedence.
+	err = rocketmqEach(slices.Collect(maps.Keys(messages)), func(at int) error {
 		sent, err := p.cl.Send(ctx, p.queues[at], messages[at])
-		if errors.Is(err, rocketmq.ErrTooLarge) {
-			return &broker.TooLargeError{Size: sizes[at][sent]}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, r := range records[at][:sent] {
+			stored = append(stored, r.ID)
+		}
+		switch {
+		case errors.Is(err, rocketmq.ErrTooLarge):
+			return &broker.TooLargeError{Size: records[at][sent].Size()}
+		case rocketmq.IsUnreplicated(err):
+			unreplicated = err
+			return nil
 		}
 		return rocketmqFailed(opRocketMQWrite, p.topic, err)
 	})
+	return stored, cmp.Or(err, rocketmqFailed(opRocketMQWrite, p.topic, unreplicated))
 }
 
 // rocketmqQueueOf hashes keys as the hash selector of the Go client does.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/stretchr/testify/require"
@@ -144,4 +145,47 @@ func TestRocketMQNameServers(t *testing.T) {
 	require.Contains(t, fault.RemedyOf(err), "create the topic")
 	f.url = fmt.Sprintf("rocketmq://autoglm@%s/in", s.Brokers[0])
 	require.Contains(t, fault.RemedyOf(f.try(brokertest.Password)), "name server")
+}
+
+// With ACL 2.0, Sub on the topic is not enough to read its offsets.
+func TestRocketMQNamesTheRightForOffsets(t *testing.T) {
+	f, s := rocketmqFixtureWith(t, fake.Config{})
+	s.SetACL("sub", map[string][]string{"Topic:in": {"Sub"}, "Group:g": {"Sub"}})
+	f.url = brokertest.As("sub", f.url)
+	require.Contains(t, fault.RemedyOf(f.try(brokertest.Password)), "Get on the topic")
+}
+
+func TestServerOfRocketMQKeepsRetrySubscription(t *testing.T) {
+	f := serverFixture(t, broker.RocketMQ)
+	f.as(brokertest.SourceUser, "in", brokertest.Rights{Source: "in", Group: "g"})
+	f.consume(Group{})
+	require.Equal(t, []string{"%RETRY%g", "in"}, f.Server.(interface{ Subscriptions(string) []string }).Subscriptions("g"))
+}
+
+func TestServerOfRocketMQWithoutReplica(t *testing.T) {
+	var f *offsetFixture
+	if brokertest.Real() {
+		f = newOffsetFixture(t, brokertest.NewRealRocketMQWithoutReplica(t))
+	} else {
+		f, _ = rocketmqFixtureWith(t, fake.Config{Release4: true, NoReplica: true})
+	}
+	var b broker.Batch
+	var ids []string
+	for i := range 10 { // Each record needs its own request.
+		ids = append(ids, fmt.Sprint("r", i))
+		b.Records = append(b.Records, broker.Record{ID: ids[i], Body: make([]byte, 300<<10)})
+	}
+	p := f.produce()
+	err := p.Send(f.ctx, b)
+	require.ErrorContains(t, err, "its replica is not available")
+	require.Contains(t, fault.RemedyOf(err), "start the replica")
+	var partial *broker.PartialError
+	require.ErrorAs(t, err, &partial)
+	require.ElementsMatch(t, ids, partial.Stored)
+	require.NoError(t, p.Send(f.ctx, broker.Batch{}), "the sink repeats the batch without the stored records")
+
+	require.NoError(t, f.consume(Group{}).DeadLetter(f.ctx, "in", "s", []broker.Refused{{Message: &broker.Message{Body: []byte("a")}}}))
+	var count int
+	require.Eventually(t, func() bool { count = len(f.Read("in")); return count > len(ids) }, time.Minute, 50*time.Millisecond)
+	require.Equal(t, len(ids)+1, count)
 }

@@ -1,6 +1,7 @@
 package rocketmq
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
 	"encoding/base64"
@@ -35,6 +36,8 @@ const (
 	SystemError    = 1
 	NotSupported   = 3
 	FlushTimeout   = 10
+	NoReplica      = 11
+	ReplicaTimeout = 12
 	MessageIllegal = 13
 	NoPermission   = 16
 	NoTopic        = 17
@@ -84,7 +87,19 @@ type Error struct {
 	Remark string
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("RocketMQ error %d: %.300s", e.Code, e.Remark) }
+// meanings explain the responses that have no remark.
+var meanings = map[int]string{
+	FlushTimeout:   "the broker did not write the message to its disk in time",
+	NoReplica:      "the master has stored the message, but its replica is not available",
+	ReplicaTimeout: "the master has stored the message, but its replica did not confirm it in time",
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("RocketMQ error %d: %.300s", e.Code, cmp.Or(e.Remark, meanings[e.Code]))
+}
+
+// IsUnreplicated reports whether err says that a message is stored, but only on the master.
+func IsUnreplicated(err error) bool { return HasCode(err, NoReplica) || HasCode(err, ReplicaTimeout) }
 
 // HasCode tells whether err is a response with this code.
 func HasCode(err error, code int) bool {

@@ -12,6 +12,9 @@ import (
 // clientPrefix starts the client id of every Member.
 const clientPrefix = "autoglm@"
 
+// RetryPrefix and the name of a group are the topic with the retries of its push consumers.
+const RetryPrefix = "%RETRY%"
+
 // Member is a consumer of one topic in a group.
 type Member struct {
 	Group, Topic, Name string
@@ -54,7 +57,12 @@ func (c *Client) Heartbeat(ctx context.Context, addr string, m Member) error {
 	body, err := json.Marshal(object{"clientID": m.ID(), "producerDataSet": []object{}, "consumerDataSet": []object{{
 		"groupName": m.Group, "consumeType": "CONSUME_ACTIVELY", "messageModel": "CLUSTERING", "consumeFromWhere": "CONSUME_FROM_FIRST_OFFSET",
 		// With version 0, the subscription of another client of the group has precedence. Each pull has its own.
-		"subscriptionDataSet": []object{{"topic": m.Topic, "subString": m.expression(), "expressionType": "TAG", "subVersion": 0}},
+		// A broker removes the subscriptions that a heartbeat lacks, and push consumers in the same
+		// group need that of the retry topic.
+		"subscriptionDataSet": []object{
+			{"topic": m.Topic, "subString": m.expression(), "expressionType": "TAG", "subVersion": 0},
+			{"topic": RetryPrefix + m.Group, "subString": "*", "expressionType": "TAG", "subVersion": 0},
+		},
 	}}})
 	if err == nil {
 		_, err = c.call(ctx, addr, &Command{Code: ReqHeartbeat, Fields: Fields{}, Body: body})

@@ -29,7 +29,9 @@ type Outgoing struct {
 }
 
 // Send appends messages to a queue in their order. It returns how many of them the broker has confirmed. ErrTooLarge is about the next one.
+// If IsUnreplicated is true for the error, the master has stored all messages.
 func (c *Client) Send(ctx context.Context, q Queue, all []Outgoing) (sent int, err error) {
+	var unreplicated error
 	for limit := batchBytes; sent < len(all); {
 		body, n := encodeBatch(all[sent:], limit)
 		if n > 1 {
@@ -40,12 +42,14 @@ func (c *Client) Send(ctx context.Context, q Queue, all []Outgoing) (sent int, e
 		} else {
 			n, err = 1, c.sendOne(ctx, q, all[sent])
 		}
-		if err != nil {
+		if IsUnreplicated(err) {
+			unreplicated = err
+		} else if err != nil {
 			return sent, err
 		}
 		sent += n
 	}
-	return sent, nil
+	return sent, unreplicated
 }
 
 // encodeBatch encodes the first n messages, up to limit bytes.

@@ -19,6 +19,8 @@ import (
 var amqpScenarios = scenarios{
 	"replies": repliesAfterFailover, "shared-group": sharedGroup, "direct-reply": amqpDirectReply, "deleted-queue": amqpDeletedQueue,
 	"no-ids": amqpWithoutIDs, "quorum": amqpQuorumQueue, "tls": amqpTLS, "closed-channel": amqpClosedChannel, "length-limit": amqpLengthLimit,
+	"limit-renewed": amqpRenewsMessages, "limit-held": amqpHoldsMessages, "limit-dead-letter": amqpHoldsDeadLetters,
+	"limit-closed-channel": amqpWaitsWithoutChannel, "no-read-right": amqpWithoutReadRight,
 }
 
 func (f *fixture) channel() *amqp.Channel { return f.server.(*brokertest.RabbitMQ).Channel() }
@@ -105,8 +107,12 @@ func amqpQuorumQueue(t *testing.T, f *fixture) {
 	f.topic, f.def.URL = "replicated", f.server.URL("replicated?queue_type=quorum")
 	f.create(f.def)
 	f.settled()
-	_, err := f.channel().QueueDeclare(f.topic, true, false, false, false, amqp.Table{amqp.QueueTypeArg: "quorum"})
-	require.NoError(t, err, "it has this type")
+	args := amqp.Table{amqp.QueueTypeArg: "quorum"}
+	if brokertest.Real() {
+		args["x-delivery-limit"] = -1
+	}
+	_, err := f.channel().QueueDeclare(f.topic, true, false, false, false, args)
+	require.NoError(t, err, "it has these arguments")
 	f.send(texts(0, 1000)...)
 	f.has(1000)
 	f.settled()

@@ -62,6 +62,9 @@ func TestEveryBroker(t *testing.T) {
 				"dead-letters": deadLetters, "large-dead-letter": largeDeadLetter, "stop": stopAtInvalid, "pause": pauseAndResume,
 				"keys": keysAndHeaders, "wrong-password": wrongPassword,
 			}
+			if _, ok := s.(brokertest.Restricted); ok {
+				all["rights"] = documentedRights
+			}
 			maps.Copy(all, specific[scheme])
 			brokertest.Together(t, all, func(t *testing.T, name string) *fixture { return newFixture(t, s, name) })
 			t.Run("failures", func(t *testing.T) { eachMessageIsOneTask(t, newFixture(t, s, "failures")) })

@@ -11,7 +11,6 @@ import (
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
 	"github.com/open-autoglm/autoglm/actors/feed"
 	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
-	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -37,7 +36,9 @@ type intake struct {
 	consumer broker.Consumer // nil: not open
 	replies  *replies        // nil: the consumer has no requests
 	reader   *feed.Reader
-	size     int // messages of the next fetch
+	size     int  // messages of the next fetch
+	fetched  bool // a fetch of this consumer has succeeded
+	failures int  // since the latest progress; waits for a quota do not count
 
 	total  feed.Progress // with what is not reported yet
 	looked time.Time     // when the rate was computed
@@ -55,11 +56,11 @@ var errChanged = errors.New("the source has changed")
 var errRequests = fault.New(fault.Overloaded, "source.read", "", "%d requests wait for their answers, which is the maximum (requests_max)", feed.RequestsMax).
 	WithRemedy("add engines, or cancel tasks whose senders do not wait any more")
 
-// run reads messages until the source does not run any more, or something fails.
+// run reads messages until the source does not run any more, or its state cannot be used.
 func (w *intake) run(ctx context.Context) error {
 	defer w.shut()
 	for {
-		s, err := w.load(ctx, w.ID)
+		s, err := w.loadUnlessHeld(ctx)
 		switch {
 		case fault.KindOf(err) == fault.NotFound: // it was deleted
 			return nil
@@ -76,6 +77,7 @@ func (w *intake) run(ctx context.Context) error {
 		if err = w.consume(ctx); err == nil {
 			continue
 		}
+		risk := w.protect(ctx)
 		w.shut() // so that messages in progress are delivered again
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -83,7 +85,7 @@ func (w *intake) run(ctx context.Context) error {
 		if errors.Is(err, errChanged) {
 			continue
 		}
-		failure := task.FailureOf(w.ID, err)
+		failure := w.failureOf(err, risk)
 		if _, halt := errors.AsType[stopped](err); halt {
 			w.Log.Warn("source stopped at an invalid message", "source", w.ID, "err", err)
 			return w.report(ctx, feed.Fact{Event: feed.Stopped, Progress: w.idle(), Error: failure})
@@ -91,8 +93,29 @@ func (w *intake) run(ctx context.Context) error {
 		if reported := w.report(ctx, feed.Fact{Event: feed.Failed, Progress: w.idle(), Error: failure, Tries: w.state.Tries + 1}); reported != nil {
 			return reported
 		}
-		return backoff.Asked(fault.New(fault.Unavailable, "source.read", w.ID, "%w", err), tries.Delay(w.state.Tries, w.Jitter()))
+		if w.failures++; w.failures == 1 {
+			w.Log.Warn("a source failed; it is retried until it succeeds", "source", w.ID, "err", err)
+		}
+		if err := w.backOff(ctx); err != nil {
+			return err
+		}
 	}
+}
+
+// backOff waits before the next connection. A pause, a resume or a deletion ends the wait. The
+// driver's own delay cannot be used, because the timer of the source ends it every few seconds.
+func (w *intake) backOff(ctx context.Context) error {
+	end := w.Now().Add(tries.Delay(w.failures, w.Jitter()))
+	for w.Wait(ctx, end.Sub(w.Now())) {
+		if s, err := w.load(ctx, w.ID); err != nil || s.Error == nil { // Each change clears the error.
+			w.failures = 0
+			break
+		}
+		if !w.Now().Before(end) {
+			break
+		}
+	}
+	return context.Cause(ctx)
 }
 
 // consume reads batch after batch until the source may have changed, or something fails.
@@ -136,6 +159,7 @@ func (w *intake) consume(ctx context.Context) error {
 				return err
 			}
 		}
+		w.fetched = true
 		w.Succeeded()
 		select { // only after a fetch: the source's timer may fire faster than a busy node loads the state
 		case <-w.Changed():
@@ -155,7 +179,8 @@ func (w *intake) open(ctx context.Context) (err error) {
 	if w.consumer, err = w.Open(opening, &w.state); err != nil {
 		return err
 	}
-	w.total.Joined = true
+	w.total.Joined, w.fetched, w.size = true, false, sizeFirst
+	w.looked, w.count = w.Now(), w.total.Messages()
 	if to, ok := w.consumer.(broker.Replier); ok {
 		life := w.state.Life
 		w.replies = &replies{to: to, ended: w.Ended, journal: func(ctx context.Context, f feed.Fact) error {
@@ -178,9 +203,12 @@ func (w *intake) interrupted(ctx context.Context) error {
 
 // runs returns errChanged when the source does not run any more.
 func (w *intake) runs(ctx context.Context) error {
-	s, err := w.load(ctx, w.ID)
+	s, err := w.loadUnlessHeld(ctx)
 	if err == nil && (s.Phase != feed.Running || s.Life != w.state.Life) || fault.KindOf(err) == fault.NotFound {
 		return errChanged
+	}
+	if err == nil {
+		w.state = s
 	}
 	return err // the notice of a change does not come again
 }
@@ -190,8 +218,18 @@ func (w *intake) progress(ctx context.Context) error {
 	if w.Now().Sub(w.looked) < reportEvery && w.state.Joined {
 		return nil
 	}
-	if err := w.measure(ctx); err != nil || w.total == w.state.Progress && w.state.Error == nil {
+	if w.state.Error != nil && !w.fetched { // The report clears the error, and a login proves little.
+		return nil
+	}
+	if err := w.measure(ctx); err != nil {
 		return err
+	}
+	if w.failures > 0 {
+		w.Log.Info("a source succeeds again", "source", w.ID, "failures", w.failures)
+		w.failures = 0
+	}
+	if w.total == w.state.Progress && w.state.Error == nil {
+		return nil
 	}
 	return w.report(ctx, feed.Fact{Event: feed.Progressed, Progress: new(w.total)})
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/broker"
 	"github.com/open-autoglm/autoglm/actors/feed"
-	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -83,11 +82,15 @@ func (w *intake) settle(ctx context.Context, all []broker.Message) error {
 		if left < len(orders) {
 			failures = 1
 		}
-		if err := w.finish(ctx, out); err != nil || left == 0 {
-			return err
+		blocked, err := w.finish(ctx, &out)
+		if _, halt := errors.AsType[stopped](blocked); err != nil || halt || blocked != nil && w.protect(ctx) == nil {
+			return cmp.Or(err, blocked)
 		}
-		orders, open, out = orders[:left], open[:left], outcome{}
-		if err := w.wait(ctx, later, failures); err != nil {
+		if left == 0 && blocked == nil {
+			return nil
+		}
+		orders, open, out = orders[:left], open[:left], outcome{bad: out.bad}
+		if err := w.wait(ctx, cmp.Or(blocked, later), failures); err != nil {
 			return err
 		}
 	}
@@ -137,8 +140,8 @@ func isInvalid(err error) bool {
 }
 
 // finish acknowledges messages, also while the driver is stopped: their tasks are durable. Refused messages go where the definition says.
-func (w *intake) finish(ctx context.Context, out outcome) error {
-	var blocked error // the valid messages are acknowledged in any case
+// If they cannot, they stay in out, and blocked says why. Valid messages are acknowledged anyway.
+func (w *intake) finish(ctx context.Context, out *outcome) (blocked, err error) {
 	if len(out.bad) > 0 {
 		if blocked = w.dispose(ctx, out.bad); blocked == nil {
 			w.total.Invalid += uint64(len(out.bad))
@@ -147,16 +150,16 @@ func (w *intake) finish(ctx context.Context, out outcome) error {
 	}
 	if len(out.requests) > 0 {
 		if err := w.report(ctx, feed.Fact{Event: feed.Requested, Requests: out.requests}); err != nil {
-			return err
+			return blocked, err
 		}
 		w.replies.add(out.requests)
 	}
 	if len(out.done) == 0 {
-		return blocked
+		return blocked, nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishWithin)
 	defer cancel()
-	return cmp.Or(w.consumer.Ack(ctx, out.done), blocked)
+	return blocked, w.consumer.Ack(ctx, out.done)
 }
 
 // dispose returns nil when invalid messages may be acknowledged.
@@ -177,16 +180,28 @@ func (w *intake) dispose(ctx context.Context, bad []broker.Refused) error {
 
 // wait holds messages for which there is no room now. It returns errChanged when the source does not run any more.
 func (w *intake) wait(ctx context.Context, why error, failures int) error {
-	if err := w.interrupted(ctx); err != nil {
+	risk := w.protect(ctx)
+	// A new connection would use up a delivery of the messages at risk. The source therefore goes
+	// on with the messages in its memory, even if the broker has closed the channel.
+	unlessAtRisk := func(err error) error {
+		if risk != nil {
+			return context.Cause(ctx)
+		}
+		return err
+	}
+	if err := unlessAtRisk(w.interrupted(ctx)); err != nil {
 		return err
 	}
 	if w.state.Error == nil || w.Now().Sub(w.looked) >= reportEvery {
-		if err := w.measure(ctx); err != nil {
+		if err := unlessAtRisk(w.measure(ctx)); err != nil {
 			return err
 		}
-		err := w.report(ctx, feed.Fact{Event: feed.Failed, Error: task.FailureOf(w.ID, why), Tries: w.state.Tries + 1, Progress: new(w.total)})
+		failure := w.failureOf(why, risk)
+		err := w.report(ctx, feed.Fact{Event: feed.Failed, Error: failure, Tries: w.state.Tries + 1, Progress: new(w.total)})
 		if fault.KindOf(err) == fault.Conflict { // other errors have the same cause, such as a full disk
-			return err
+			if err := cmp.Or(w.runs(ctx), unlessAtRisk(err)); err != nil {
+				return err
+			}
 		}
 	}
 	if w.Wait(ctx, min(waits.Delay(failures, w.Jitter()), broker.HoldEvery)) {
@@ -194,10 +209,10 @@ func (w *intake) wait(ctx context.Context, why error, failures int) error {
 			return err
 		}
 	}
-	if err := w.interrupted(ctx); err != nil {
+	if err := unlessAtRisk(w.interrupted(ctx)); err != nil {
 		return err
 	}
 	holding, cancel := context.WithTimeout(ctx, brokerWithin)
 	defer cancel()
-	return w.consumer.Hold(holding)
+	return unlessAtRisk(w.consumer.Hold(holding))
 }

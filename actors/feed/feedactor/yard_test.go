@@ -111,6 +111,9 @@ type yard struct {
 	connected atomic.Int64  // open consumers
 	wakes     atomic.Bool   // the timer of source s fires whenever its driver reads the clock
 	noModel   atomic.Bool   // the cluster refuses the task of a definition
+	atRisk    atomic.Bool   // the latest Protect of a consumer has failed
+
+	open func(now time.Time) broker.Consumer // replaces the broker; nil: the URL has it
 }
 
 var errNoModel = fault.New(fault.Invalid, "test", "model", "no engine serves it")
@@ -118,12 +121,21 @@ var errNoModel = fault.New(fault.Invalid, "test", "model", "no engine serves it"
 type counted struct {
 	broker.Consumer
 	broker.Replier
-	open *atomic.Int64
+	open   *atomic.Int64
+	atRisk *atomic.Bool
 }
 
 func (c counted) Close() error {
 	defer c.open.Add(-1)
 	return c.Consumer.Close()
+}
+
+func (c counted) Protect(ctx context.Context) (err error) {
+	if limited, ok := c.Consumer.(broker.DeliveryLimited); ok {
+		err = limited.Protect(ctx)
+	}
+	c.atRisk.Store(err != nil)
+	return err
 }
 
 // ended answers a task with its prompt.
@@ -177,6 +189,9 @@ func newYard(t *testing.T) *yard {
 			return nil
 		},
 		Open: func(ctx context.Context, s *feed.State) (broker.Consumer, error) {
+			if y.open != nil {
+				return y.open(now()), nil
+			}
 			a, err := broker.ParseAddress(s.Def.URL, "test")
 			if err != nil {
 				return nil, err
@@ -187,7 +202,7 @@ func newYard(t *testing.T) *yard {
 			}
 			y.connected.Add(1)
 			replier, _ := c.(broker.Replier)
-			return counted{c, replier, &y.connected}, nil
+			return counted{c, replier, &y.connected, &y.atRisk}, nil
 		},
 	})
 	shards.Start(y.feeds.Kind())

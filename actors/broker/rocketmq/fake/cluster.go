@@ -21,6 +21,7 @@ type Config struct {
 	TLS                  *tls.Config
 	NoAutoCreate         bool // autoCreateTopicEnable=false
 	Release4             bool // answer as RocketMQ 4 does
+	NoReplica            bool // a SYNC_MASTER without its replica
 	MessageMax           int  // maxMessageSize; default 4 MiB
 }
 
@@ -38,6 +39,9 @@ type Cluster struct {
 	sessions map[*session]bool
 	failures map[int]int // code of the next response, by the code of a request
 	logSize  int64       // bytes of all messages so far
+
+	acls          map[string]map[string][]string // by access key
+	subscriptions map[string][]string            // topics by group
 }
 
 // nameServer is the index of the server that is not a broker.
@@ -59,6 +63,7 @@ func New(config Config) *Cluster {
 		config.MessageMax = 4 << 20
 	}
 	c := &Cluster{Config: config, stop: func() {}, topics: map[string]topic{}, offsets: map[offsetKey]int64{}, sessions: map[*session]bool{}, failures: map[int]int{}}
+	c.acls, c.subscriptions = map[string]map[string][]string{}, map[string][]string{}
 	if !config.NoAutoCreate {
 		c.CreateTopic(rocketmq.DefaultTopic, 8)
 	}
@@ -156,16 +161,18 @@ var required = map[int][]string{
 }
 
 func (c *Cluster) handle(ctx context.Context, s *session, r *rocketmq.Command) *rocketmq.Command {
-	if s.broker != nameServer && c.AccessKey != "" && (r.Fields["AccessKey"] != c.AccessKey || r.Fields["Signature"] != r.Signature(c.SecretKey)) {
-		return failure(rocketmq.NoPermission, "the signature is wrong")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s.broker != nameServer && c.AccessKey != "" {
+		if refusal := c.refuse(r); refusal != nil {
+			return refusal
+		}
 	}
 	for _, name := range required[r.Code] {
 		if r.Fields[name] == "" {
 			return failure(rocketmq.SystemError, "the field %s is missing", name)
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if code, ok := c.failures[r.Code]; ok {
 		delete(c.failures, r.Code)
 		return failure(code, "injected failure")

@@ -58,16 +58,33 @@ func (c *Cluster) offset(s *session, r *rocketmq.Command) *rocketmq.Command {
 	return &rocketmq.Command{Fields: rocketmq.Fields{"offset": fmt.Sprint(offset)}}
 }
 
-func (c *Cluster) heartbeat(s *session, r *rocketmq.Command) *rocketmq.Command {
-	var data struct {
-		ClientID        string
-		ConsumerDataSet []struct{ GroupName string }
+// Subscriptions returns the topics of the latest heartbeat of a group. As on a real broker, each
+// heartbeat removes the subscriptions that it lacks.
+func (c *Cluster) Subscriptions(group string) []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(slices.Values(c.subscriptions[group]))
+}
+
+type heartbeatData struct {
+	ClientID        string
+	ConsumerDataSet []struct {
+		GroupName           string
+		SubscriptionDataSet []struct{ Topic string }
 	}
+}
+
+func (c *Cluster) heartbeat(s *session, r *rocketmq.Command) *rocketmq.Command {
+	var data heartbeatData
 	if err := json.Unmarshal(r.Body, &data); err != nil {
 		return failure(rocketmq.SystemError, "%v", err)
 	}
 	s.client = data.ClientID
 	for _, d := range data.ConsumerDataSet {
+		c.subscriptions[d.GroupName] = nil
+		for _, sub := range d.SubscriptionDataSet {
+			c.subscriptions[d.GroupName] = append(c.subscriptions[d.GroupName], sub.Topic)
+		}
 		if !slices.Contains(s.groups, d.GroupName) {
 			s.groups = append(s.groups, d.GroupName)
 			c.announce(s.broker, d.GroupName)

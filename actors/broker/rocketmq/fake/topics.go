@@ -146,6 +146,9 @@ func (c *Cluster) send(s *session, r *rocketmq.Command) *rocketmq.Command {
 		return failure(rocketmq.MessageIllegal, "the length of the body or of the properties is above the limit")
 	}
 	response := &rocketmq.Command{Fields: rocketmq.Fields{"msgId": fmt.Sprintf("%032X", c.logSize), "queueId": fmt.Sprint(id), "queueOffset": fmt.Sprint(q.end())}}
+	if c.NoReplica { // The broker stores the message, and its response has no remark.
+		response.Code = rocketmq.NoReplica
+	}
 	if !batch {
 		c.store(q, number(r, "sysFlag"), r.Body, r.Fields["properties"])
 		return response
