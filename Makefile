@@ -53,8 +53,14 @@ MODEL ?= HuggingFaceTB/SmolLM2-1.7B-Instruct
 quality: build ## right answers, memory and time of a real MODEL (SmolLM2-1.7B), which is downloaded; the smallest models are in make test
 	@AUTOGLM_QUALITY=$(MODEL) go test -count=1 -v -timeout 60m -run 'TestQuality' ./cmd/autoglm
 
-brokers: build ## MESSAGES (100000) through a source and a sink of each broker, while nodes and the broker are killed; BROKER=kafka for one; a shorter one is in make test
-	@AUTOGLM_MESSAGES=$(or $(MESSAGES),100000) go test -count=1 -v -timeout 120m -run 'TestKillNodesAndBroker/$(BROKER)' ./cmd/autoglm/internal/brokerstest
+BROKERS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/autoglm/brokers
+BROKERS_TEST = AUTOGLM_BROKERS='$(abspath $(BROKERS_DIR))' AUTOGLM_MESSAGES=$(or $(MESSAGES),5000) \
+	go test -exec '$(CURDIR)/tools/brokers/isolate.sh' -count=1 -v -parallel 1 -timeout 120m
+brokers: bin/autoglm ## install real Kafka, RocketMQ and RabbitMQ 4; MESSAGES (5000) with pauses, missing rights and kill -9; BROKER=kafka
+	@tools/brokers/install.sh '$(BROKERS_DIR)'
+	@$(BROKERS_TEST) -run '$(or $(SCENARIO),Test)/$(BROKER)' ./cmd/autoglm/internal/brokerstest
+	@test -n '$(SCENARIO)' || $(BROKERS_TEST) -run 'TestEveryBroker/$(BROKER)' ./actors/feed/feedactor
+	@test -n '$(SCENARIO)$(BROKER)' || $(BROKERS_TEST) -run TestServer ./actors/broker/client
 
 brokers-bench: ## messages per second of sources and sinks, and of a plain loop with each broker's own client
 	@go test -run '^$$' -bench 'BenchmarkBrokers/$(BROKER)' -benchtime 1x -count 3 -timeout 60m ./node

@@ -37,26 +37,35 @@ func TestKillNodesAndBroker(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster")
 	}
-	given := os.Getenv("AUTOGLM_MESSAGES")
-	n, err := strconv.Atoi(cmp.Or(given, "3000"))
-	require.NoError(t, err)
+	n := messages(t, 3000)
 	schemes, planned := slices.Sorted(maps.Keys(brokertest.Servers)), faults
-	if given == "" {
+	if os.Getenv("AUTOGLM_MESSAGES") == "" {
 		schemes, planned = []string{broker.Redis}, faults[len(faults)-1:]
 	}
 	for _, scheme := range schemes {
 		t.Run(scheme, func(t *testing.T) {
-			r := start(t, brokertest.Servers[scheme](t))
+			s := brokertest.Servers[scheme](t)
+			s.Create("in")
+			s.Create("out")
+			r := startNodes(t, s, 3)
+			r.connect(s.URL("in"), "", s.URL("out"))
 			for i, f := range planned {
 				r.round(i*n/len(planned), (i+1)*n/len(planned), f)
 			}
-			duplicates := r.verify(n)
+			duplicates := r.verify("out", n)
 			t.Logf("%d messages, %[1]d tasks, %[1]d results, %d duplicates of results", n, duplicates)
 			if scheme == broker.Kafka || scheme == broker.Redis {
 				require.Zero(t, duplicates)
 			}
 		})
 	}
+}
+
+// messages returns the number in AUTOGLM_MESSAGES, or else the default.
+func messages(t *testing.T, usual int) int {
+	n, err := strconv.Atoi(cmp.Or(os.Getenv("AUTOGLM_MESSAGES"), strconv.Itoa(usual)))
+	require.NoError(t, err)
+	return n
 }
 
 // failure is what one round kills.
@@ -73,22 +82,24 @@ var faults = []failure{
 	{"all nodes and the broker", "autoglm_", true},
 }
 
-// run is three nodes with a source and a sink.
+// run is a cluster with a source and a sink.
 type run struct {
 	t       *testing.T
 	server  brokertest.Server
 	cluster *dev.Cluster
 	api     *client.Client
+
+	otherTasks int // that are not from messages
 }
 
-func start(t *testing.T, s brokertest.Server) *run {
+func startNodes(t *testing.T, s brokertest.Server, nodes int) *run {
 	bin, err := filepath.Abs("../../../../bin/autoglm")
 	require.NoError(t, err)
 	require.FileExists(t, bin, "run: make build")
 	t.Setenv("BROKER_TEST", brokertest.Password)
 	t.Setenv("SINK_TEST", brokertest.Password)
 	r := &run{t: t, server: s}
-	r.cluster, err = dev.Open(dev.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Nodes: 3, StopMax: time.Second,
+	r.cluster, err = dev.Open(dev.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Nodes: nodes, StopMax: time.Second,
 		Args:    []string{"--shards", "4", "--engine", "echo", "--set", "broker.allow=127.0.0.1", "--set", "sink.allow=127.0.0.1"},
 		Command: func(_ string, args []string) *exec.Cmd { return exec.Command(bin, args...) }})
 	require.NoError(t, err)
@@ -100,15 +111,21 @@ func start(t *testing.T, s brokertest.Server) *run {
 	}
 	r.api, err = client.New(strings.Join(urls, ","))
 	require.NoError(t, err)
-	s.Create("in")
-	s.Create("out")
+	return r
+}
+
+// connect creates the source and the sink.
+func (r *run) connect(from, deadLetter, to string) {
 	r.until(func(c *assert.CollectT) {
-		_, err := r.api.CreateSink(t.Context(), sink.Definition{Name: "out", URL: s.URL("out"), PasswordEnv: "SINK_TEST", Every: task.Duration(10 * time.Millisecond)})
+		_, err := r.api.CreateSink(r.t.Context(), sink.Definition{
+			Name: "out", URL: to, PasswordEnv: "SINK_TEST", Every: task.Duration(10 * time.Millisecond),
+		})
 		require.NoError(c, err)
-		_, err = r.api.CreateSource(t.Context(), feed.SourceDefinition{Name: "in", URL: s.URL("in"), PasswordEnv: "BROKER_TEST", Task: &task.Spec{Prompt: "{text}"}})
+		_, err = r.api.CreateSource(r.t.Context(), feed.SourceDefinition{
+			Name: "in", URL: from, DeadLetter: deadLetter, PasswordEnv: "BROKER_TEST", Task: &task.Spec{Prompt: "{text}"},
+		})
 		require.NoError(c, err)
 	})
-	return r
 }
 
 func (r *run) until(f func(*assert.CollectT)) {
@@ -136,7 +153,7 @@ func (r *run) reach(tasks, results int) (hasTasks, hasResults int) {
 		count, err := r.api.Count(r.t.Context(), wire.BulkFilter{}, 5*time.Second)
 		require.NoError(c, err)
 		require.False(c, count.Partial)
-		hasTasks, hasResults = int(count.Count), int(out.Delivered)
+		hasTasks, hasResults = int(count.Count)-r.otherTasks, int(out.Delivered)
 		require.GreaterOrEqual(c, hasTasks, tasks, "source: %+v", in.Error)
 		require.GreaterOrEqual(c, hasResults, results, "sink: %+v", out.Error)
 	})
@@ -146,11 +163,7 @@ func (r *run) reach(tasks, results int) (hasTasks, hasResults int) {
 // round builds a backlog of messages, and kills while the source and the sink work on it.
 func (r *run) round(from, to int, f failure) {
 	r.tell("pause")
-	var bodies []string
-	for i := from; i < to; i++ {
-		bodies = append(bodies, fmt.Sprint("m", i))
-	}
-	r.server.Send("in", brokertest.Texts(bodies...)...)
+	r.server.Send("in", numbered("m%d", from, to)...)
 	_, written := r.reach(0, 0)
 	r.tell("resume")
 	r.reach(from+(to-from)/4, written+1)
@@ -192,7 +205,7 @@ func (r *run) nodesWith(metric string) (names []string) {
 }
 
 // verify compares the topic of the sink with the messages. The echo engine answers with the message.
-func (r *run) verify(n int) (duplicates int) {
+func (r *run) verify(topic string, n int) (duplicates int) {
 	r.reach(n, n)
 	r.until(func(c *assert.CollectT) { // so that no redelivery is still to come
 		in, err := r.api.Source(r.t.Context(), "in")
@@ -201,7 +214,7 @@ func (r *run) verify(n int) (duplicates int) {
 	})
 	tasks, _ := r.reach(n, n)
 	require.Equal(r.t, n, tasks)
-	all, byAnswer, ids := r.server.Read("out"), map[string]string{}, map[string]bool{}
+	all, byAnswer, ids := r.server.Read(topic), map[string]string{}, map[string]bool{}
 	for _, m := range all {
 		var v wire.Result
 		require.NoError(r.t, json.Unmarshal(m.Body, &v))
