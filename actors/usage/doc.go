@@ -1,7 +1,7 @@
 // Package usage keeps exact sums of tasks, tokens and costs by day, tenant, model and currency.
 //
 //	event of a task ──► one write: the event and a pending row with its usage
-//	                                                    │ every foldEvery, on the shard's owner
+//	                                                    │ every few seconds, on the shard's owner
 //	                                                    ▼
 //	                    one write: delete the pending rows, add them to the sums
 //	                                                    │

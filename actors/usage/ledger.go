@@ -16,7 +16,10 @@ import (
 )
 
 const (
-	foldEvery = time.Second
+	// A shard is folded every foldEvery while caps read it, so that they scan few pending rows.
+	// Otherwise it is folded only at each foldUnreadEach of these times, which saves writes.
+	foldEvery      = time.Second
+	foldUnreadEach = 10
 
 	reportsAtOnce = 4 // shards that one report reads at once; each answer may have RowsMax rows
 )
@@ -107,10 +110,15 @@ func (l *Ledger) Totals(ctx context.Context, now time.Time, tenants []string) (m
 
 // foldShard folds a shard whenever this node owns it, until Stop.
 func (l *Ledger) foldShard(number int) {
-	for warned := false; cluster.Sleep(l.ctx, foldEvery); {
+	warned := false
+	for tick := number; cluster.Sleep(l.ctx, foldEvery); tick++ { // The shards take turns.
 		o, err := l.router.Owner(number)
-		for more := err == nil; more; {
-			more, err = l.shardOf(o).fold(l.ctx)
+		if err != nil {
+			continue
+		}
+		s := l.shardOf(o)
+		for more := s.polled.Swap(false) || tick%foldUnreadEach == 0; more; {
+			more, err = s.fold(l.ctx)
 		}
 		// Other errors come from a shard that moves or a full disk, which are reported elsewhere.
 		if fault.KindOf(err) == fault.Corrupt && !warned {

@@ -146,6 +146,7 @@ type totalsQuery struct {
 
 // totals answers a totalsQuery for one shard. The rows have no model.
 func (s *shard) totals(ctx context.Context, q totalsQuery) ([]Row, error) {
+	s.polled.Store(true)
 	day := Key{Period: q.Day}
 	periods := []string{day.Period, day.month().Period}
 	wanted := make(map[string]bool, len(q.Tenants))

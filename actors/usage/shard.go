@@ -31,7 +31,8 @@ type owner interface {
 
 // shard is the usage of one shard under one owner. One goroutine folds, and many may read.
 type shard struct {
-	o owner
+	o      owner
+	polled atomic.Bool // totals was called since the last fold
 
 	// No pending row has a key before start, so scans skip the tombstones of folded rows.
 	start atomic.Pointer[[]byte]
