@@ -14,6 +14,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/batch/answercache"
+	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -447,4 +448,18 @@ func TestAJobSurvivesFaults(t *testing.T) {
 		_, asked := p.runJob(table, chain)
 		require.Empty(t, asked, "seed %d", seed)
 	}
+}
+
+func TestANewDriverKnowsTheOpenQuestions(t *testing.T) {
+	p := newPlant(t, 100)
+	p.letGo()
+	// Both rows get the answer x. The second gets it when the next question of the first is open.
+	id := p.startJob("a\nx\n\"#echo latency=1s\nx\"\n", recipe("b={a}", "c=#echo hang\n{b}"))
+	p.until(id, func(s batch.State) bool { return s.Line >= 2 })
+	p.moved()
+	p.until(id, func(s batch.State) bool { return s.Completed == 2 })
+	again(p, func(ctx context.Context) (any, error) {
+		return p.sys.Router.Ask(ctx, taskactor.Key(batch.LineID(id, 1)), &task.Cancel{})
+	})
+	require.EqualValues(t, 2, p.final(id).Failed, "the second row shares the outcome, and does not hang with a task of its own")
 }
