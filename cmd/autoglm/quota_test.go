@@ -11,11 +11,12 @@ import (
 // What is wrong with a file of quotas is told by line and field, without a word of Go; nothing is rounded, and no document goes before another.
 func TestQuotaFiles(t *testing.T) {
 	for file, want := range map[string]string{
-		"tenant: a\nhard: {running: 1.5}":                          "document 1: line 2: hard.running is 1.5: use a whole number",
-		"tenant: a\nhard:\n  running: many":                        "document 1: line 3: hard.running is many: use a whole number",
-		"tenant: a\nhard: {queued: 1e400}":                         "document 1: line 2: hard.queued is 1e400: use a whole number",
-		"tenant: a\nhard: {runing: 1}":                             "document 1: line 2: unknown field hard.runing: did you mean running?",
-		"tenant: a\nhard: {cpu: 1}":                                "document 1: line 2: unknown field hard.cpu: use one of running, tokens_per_minute, requests_per_minute, queued, bytes",
+		"tenant: a\nhard: {running: 1.5}":   "document 1: line 2: hard.running is 1.5: use a whole number",
+		"tenant: a\nhard:\n  running: many": "document 1: line 3: hard.running is many: use a whole number",
+		"tenant: a\nhard: {queued: 1e400}":  "document 1: line 2: hard.queued is 1e400: use a whole number",
+		"tenant: a\nhard: {runing: 1}":      "document 1: line 2: unknown field hard.runing: did you mean running?",
+		"tenant: a\nhard: {cpu: 1}": "document 1: line 2: unknown field hard.cpu: use one of running, " +
+			"tokens_per_minute, requests_per_minute, queued, bytes, tokens_per_day, tokens_per_month, cost_per_day, cost_per_month",
 		"tenant: a\nhard: {bytes: 50 Gigabytes}":                   "document 1: line 2: hard.bytes is 50 Gigabytes: it is not a size: use 512MiB, 1.5GB or a number of bytes",
 		"tenant: a\nhard: {bytes: 1.500MB}":                        "document 1: line 2: hard.bytes is 1.500MB: the separator could mean thousands or decimals: use 1500MB or 1.5MB",
 		"tenant: a\nhard: {running: '1,000'}":                      "document 1: line 2: hard.running is 1,000: use a whole number without separators",

@@ -284,8 +284,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Tenant {{ $labels.tenant }} is near its cap'
-          description: 'Tenant {{ $labels.tenant }} has used {{ $value | humanizePercentage }} of its cap {{ $labels.cap }}. At the cap, its tasks wait.'
+          summary: 'Tenant {{ $labels.tenant }} of {{ $labels.job }} is near its cap'
+          description: 'Tenant {{ $labels.tenant }} of {{ $labels.job }} has used {{ $value | humanizePercentage }} of its cap {{ $labels.cap }}. At the cap, its tasks wait.'
           runbook_url: https://github.com/open-autoglm/autoglm/blob/main/docs/deploy/runbook.md#autoglmtenantnearcap
       - alert: AutoglmBatchesStuck
         expr: 'sum by (job, status) (autoglm_bulk_batches{status=~"validating|finalizing"}) > 0'
