@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -93,7 +94,12 @@ func (s *RabbitMQ) SecureURL(queue string) string {
 // Start returns when the server answers.
 func (s *RabbitMQ) Start() {
 	s.start(s.t, s.dir, s.path)
-	s.await(s.t, func() (err error) {
+	s.await(s.t, func() error {
+		secure, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", s.portTLS)) // This port opens last.
+		if err != nil {
+			return err
+		}
+		_ = secure.Close()
 		s.conn, err = amqp.Dial(fmt.Sprintf("amqp://test:%s@127.0.0.1:%d/?heartbeat=600", Password, s.port))
 		return err
 	})
