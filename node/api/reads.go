@@ -35,6 +35,7 @@ var readRoutes = map[string]readRoute{
 	"GET /v1/dead/summary":       {own: true},
 	"GET /v1/find":               {own: true},
 	"GET /v1/results":            {own: true},
+	"GET /v1/usage":              {own: true},
 
 	"GET /v1/files/{id}/table":     {own: true},
 	"GET /v1/batches/{id}/content": {own: true, keep: readBytes},

@@ -22,6 +22,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
+	"github.com/open-autoglm/autoglm/actors/usage"
 	"github.com/open-autoglm/autoglm/node/api"
 	"github.com/open-autoglm/autoglm/node/api/apitest"
 	"github.com/open-autoglm/autoglm/node/api/openai"
@@ -125,6 +126,7 @@ func TestReadRoutesExist(t *testing.T) {
 	keys := api.WithAccess(api.Access{Keys: &apikey.Keys{}, Audit: &audit.Log{}})
 	s, err := api.New(apitest.New(), keys, api.WithSinks(busySinks{}), api.WithSources(struct{ api.Sources }{}),
 		api.WithSchedules(struct{ api.Schedules }{}),
+		api.WithUsage(api.Usage{Report: func(context.Context, usage.Query) ([]usage.Row, error) { return nil, nil }}),
 		api.WithOpenAI(openai.Deps{Files: struct{ openai.Files }{}, Batches: struct{ openai.Batches }{}}))
 	require.NoError(t, err)
 	doc := decode[struct{ Paths map[string]map[string]any }](t, s.OpenAPI())
