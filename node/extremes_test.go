@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"reflect"
 	"slices"
@@ -35,8 +36,8 @@ func settingType(config reflect.Type, key string) reflect.Type {
 }
 
 // extremesOf returns the extreme values of a setting that the configuration accepts, with the
-// smallest first and the largest last.
-func extremesOf(t *testing.T, c *Config, key string) []string {
+// smallest first and the largest last. url is the value for settings that take one.
+func extremesOf(t *testing.T, c *Config, key, url string) []string {
 	accepted := func(text string) bool { _, err := c.With(map[string]string{key: text}); return err == nil }
 	var values []string
 	switch typ := settingType(reflect.TypeFor[Config](), key); {
@@ -51,7 +52,7 @@ func extremesOf(t *testing.T, c *Config, key string) []string {
 	case typ.ConvertibleTo(reflect.TypeFor[float64]()):
 		values = append(numberExtremes("%d", accepted), fmt.Sprint(uint64(math.MaxUint64)))
 	default: // These are texts and lists. The node's own value is accepted in any case.
-		values = []string{"", "debug", c.Texts()[key], "error", PrioritiesWeighted, "default=0.001", "default=1000", "http://127.0.0.1:1/",
+		values = []string{"", "debug", c.Texts()[key], "error", PrioritiesWeighted, "default=0.001", "default=1000", url,
 			strings.Repeat("x", 256)}
 	}
 	values = slices.Compact(slices.DeleteFunc(values, func(text string) bool { return !accepted(text) }))
@@ -92,6 +93,8 @@ func TestExtremeSettingsCanBeReverted(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it makes several hundred changes")
 	}
+	receiver := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(receiver.Close)
 	l := bootLocked(t, nil)
 	c := l.n.cfg
 	own := c.Texts()
@@ -107,7 +110,7 @@ func TestExtremeSettingsCanBeReverted(t *testing.T) {
 		return status
 	}
 	for _, key := range slices.Sorted(maps.Keys(own)) {
-		values := extremesOf(t, &c, key)
+		values := extremesOf(t, &c, key, receiver.URL)
 		addIfAccepted(smallest, key, values[0])
 		addIfAccepted(largest, key, values[len(values)-1])
 		for i, value := range values {

@@ -134,6 +134,11 @@ func (c *cluster) race(stopAtGate bool) (wait func()) {
 			if shard == 0 {
 				return func() { pinnedOnce.Do(func() { close(pinned) }) }
 			}
+			select {
+			case <-pinned:
+			case <-time.After(patience): // Shard 0 has lost its leader, so the backup starts again.
+				return func() {}
+			}
 			raceOnce.Do(func() {
 				assert.Eventually(c.t, func() bool {
 					return stopped(done) || stopAtGate && slices.ContainsFunc(c.nodes, delayed)
