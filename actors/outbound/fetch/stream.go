@@ -95,7 +95,7 @@ func (s *stream) Read(b []byte) (int, error) {
 	s.idle.Reset(s.timeout)
 	n, err := (&ctxReader{s.ctx, s.body}).Read(b)
 	s.idle.Stop()
-	if err == nil || err == io.EOF {
+	if err == nil || err == io.EOF { //nolint:errorlint // A wrapped EOF is a failure, not the end.
 		return n, err
 	}
 	if cause := context.Cause(s.ctx); fault.KindOf(cause) == fault.Timeout {

@@ -138,7 +138,7 @@ func (t *Task) pending(c *context) {
 		}
 		t.policy().Budget.Attempt(budgetOf(&r, c.ID()), now)
 		timeout, limit := t.policy().AttemptTimeout(&r), t.policy().attemptLimit(&r)
-		lease := timeout + t.policy().LeaseMargin
+		lease := max(timeout+t.policy().LeaseMargin, timeout, t.policy().LeaseMargin) // The sum can overflow.
 		until := now.Add(lease)
 		c.Commit(task.Fact{Event: task.Claimed, At: now, Attempt: r.Attempt + 1, Epoch: c.Epoch(), Node: m.Node, Boot: m.Boot, Engine: m.Engine, Until: until})
 		c.ReplyWith(func(r task.Record) any {
