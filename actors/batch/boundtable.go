@@ -170,4 +170,4 @@ func (p *planner) close() {
 }
 
 // notes returns what the user should know about the table and its new columns.
-func (t *boundTable) notes() []string { return slices.Concat(t.Notes, t.q.Replaced(t.Columns())) }
+func (t *boundTable) notes() []string { return slices.Concat(t.Notes, t.q.Notes(t.Columns())) }

@@ -3,6 +3,7 @@ package batch
 import (
 	"bufio"
 	"context"
+	"time"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile/isolated"
@@ -11,7 +12,7 @@ import (
 // NotesOfEarlierVersion returns the columns of a table as if an earlier version had run its batch.
 func (b *Batches) NotesOfEarlierVersion(ctx context.Context, id string, s State) (columns.Notes, error) {
 	s.Incomplete, s.Warned = 0, 0
-	x := &answered{b: b, ctx: ctx, s: &s, batches: []string{id}, reaches: []uint64{s.Reach}}
+	x := &answered{b: b, ctx: ctx, s: &s, batches: []string{id}, reaches: []uint64{s.Reach}, created: []time.Time{s.CreatedAt}}
 	return x.neededNotes()
 }
 

@@ -46,7 +46,7 @@ func ReadRecipe(b []byte) (*Table, error) {
 	}
 	q, err := t.Parse()
 	if err == nil {
-		err = q.CheckNames()
+		err = q.CheckMistakes()
 	}
 	if err != nil {
 		return nil, r.locate(err)

@@ -134,6 +134,7 @@ func (t *Table) questions() (*columns.Questions, error) {
 		case x.Format != nil:
 			err = bad(at(i, "response_format"), "is set together with columns or schema").WithRemedy("use it only with column")
 		case x.Columns != "":
+			a.Declared = x.Columns
 			a.Columns, a.Schema, err = columns.ParseColumns(x.Columns)
 		default:
 			a.Schema = x.Schema
@@ -177,7 +178,7 @@ func (o *Options) admitTable(h *Header) error {
 func (o *Options) checkQuestions(ctx context.Context, h *Header) error {
 	q, err := h.Table.questions()
 	if err == nil {
-		err = cmp.Or(q.CheckNames(), o.admitTable(h))
+		err = cmp.Or(q.CheckMistakes(), o.admitTable(h))
 	}
 	if err != nil || h.Job == nil { // Other batches check each line.
 		return err

@@ -42,7 +42,7 @@ func (f *tableFlags) readTable(ctx context.Context, app *cli.App) error {
 	if f.job.Questions, err = t.Parse(); err != nil {
 		return err
 	}
-	return f.job.Questions.CheckNames()
+	return f.job.Questions.CheckMistakes()
 }
 
 // override replaces the values of a recipe with those of the flags that were given.

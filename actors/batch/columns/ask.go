@@ -30,6 +30,7 @@ type Ask struct {
 	Columns  []tablefile.Added // that the answer fills
 	Schema   json.RawMessage   // of an answer in JSON; nil: the answer is a text
 
+	Declared string     // the text that ParseColumns has read, if any
 	When     string     // condition on the cells of the row; "": always
 	Model    string     // "": that of the Questions
 	System   string     // "": that of the Questions
@@ -120,14 +121,18 @@ func schemaOf(values string) map[string]any {
 			return map[string]any{"type": "integer", "minimum": low, "maximum": high}
 		}
 	}
-	if strings.Contains(values, "|") {
-		choices := strings.Split(values, "|")
+	if choices := splitChoices(values); len(choices) > 1 {
 		for i := range choices {
 			choices[i] = strings.TrimSpace(choices[i])
 		}
 		return map[string]any{"type": "string", "enum": choices}
 	}
 	return map[string]any{"type": "string", "description": values}
+}
+
+// splitChoices splits at bars, also at the full-width ones that Chinese keyboards write.
+func splitChoices(text string) []string {
+	return strings.Split(strings.ReplaceAll(text, "｜", "|"), "|")
 }
 
 // ReadSchema returns the columns of a JSON schema of an object, in its order.

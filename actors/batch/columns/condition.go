@@ -75,7 +75,7 @@ func parseComparison(text string) (name string, c comparison, ok bool) {
 	if strings.HasPrefix(c.operator, "is ") {
 		return m[1], c, value == ""
 	}
-	for v := range strings.SplitSeq(value, "|") {
+	for _, v := range splitChoices(value) {
 		if v = strings.TrimSpace(v); len(v) >= 2 && (v[0] == '"' || v[0] == '\'') && v[len(v)-1] == v[0] {
 			v = v[1 : len(v)-1]
 		} else if v == "" || strings.ContainsAny(v, "{}") || strings.ContainsAny(v[:1], "=<>") {

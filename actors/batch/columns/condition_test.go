@@ -11,6 +11,7 @@ func TestConditions(t *testing.T) {
 	for text, want := range map[string]bool{
 		"":                          true,
 		"{topic} = billing|refund":  true,
+		"{topic} = refund｜billing":  true,
 		"{topic}=='billing'":        true,
 		"{topic} != billing":        false,
 		"{topic} contains ILL":      true,

@@ -2,7 +2,6 @@ package columns
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -53,25 +52,6 @@ func (q *Questions) Parse() error {
 		if q.parsed[i].condition, err = parseCondition(q.Asks[i].When); err != nil {
 			return q.Named(i, err)
 		}
-	}
-	return nil
-}
-
-// wrongBraces finds a name in double or full-width braces.
-var wrongBraces = regexp.MustCompile(`\{\{\s*([^{}"':]+?)\s*\}\}|｛\s*([^｛｝]+?)\s*｝`)
-
-// CheckNames refuses a question that names no column, because all rows would get the same answer.
-func (q *Questions) CheckNames() error {
-	for i, a := range q.Asks {
-		if len(q.parsed[i].Names) > 0 {
-			continue
-		}
-		remedy := "write a column in single braces, like {Name}"
-		if m := wrongBraces.FindStringSubmatch(a.Question); m != nil {
-			remedy = fmt.Sprintf("write {%s} with single ASCII braces, instead of %s", shownName(m[1]+m[2]), shownName(m[0]))
-		}
-		return q.Named(i, fault.New(fault.Invalid, "table.ask", fieldQuestion,
-			"names no column, so all rows would get the same answer: %.100q", a.Question).WithRemedy("%s", remedy))
 	}
 	return nil
 }
@@ -178,16 +158,6 @@ func (q *Questions) sort(g *Graph) error {
 		}
 	}
 	return nil
-}
-
-// Replaced returns a note for each column of the table that gets answers.
-func (q *Questions) Replaced(columns []string) (notes []string) {
-	for _, a := range q.Added() {
-		if slices.Contains(columns, a.Name) {
-			notes = append(notes, fmt.Sprintf("the answers replace the column %.100q; name another column to keep it", a.Name))
-		}
-	}
-	return notes
 }
 
 // Value is an input of a question. Failed is the name of its column if that has no answer.

@@ -84,7 +84,7 @@ func (a *Ask) field(c tablefile.Added, text string) (json.RawMessage, error) {
 		}
 	}
 	return nil, fault.New(fault.Invalid, "table.correct", "", "is %.100q, which the column %.100q cannot have: %s", text, c.Name,
-		fault.Plain(first))
+		fault.Plain(jsonschema.Words(first)))
 }
 
 // checkField checks one property against the schema, without the demand for the others.

@@ -74,7 +74,7 @@ func (j *Job) readCells() error {
 	if err := j.check(source); err != nil {
 		return err
 	}
-	j.note(slices.Concat(source.Notes, j.Questions.Replaced(c.names))...)
+	j.note(slices.Concat(source.Notes, j.Questions.Notes(c.names))...)
 	return c.Flush()
 }
 
