@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -168,6 +170,11 @@ func TestUsageAndCapsSurviveAKilledNode(t *testing.T) {
 }
 
 func TestATableContinuesWithAHigherBudget(t *testing.T) {
+	t.Run("as interrupted", func(t *testing.T) { continueWithAHigherBudget(t, false) })
+	t.Run("before the batch was recorded", func(t *testing.T) { continueWithAHigherBudget(t, true) })
+}
+
+func continueWithAHigherBudget(t *testing.T, forgetBatch bool) {
 	x := newTables(t)
 	in := x.file("in.csv", "Name\na\nb\nc\nd\ne\nf\n")
 	_, _, err := x.run(t.Context(), "", in, "--ask", "q={Name}", "--budget", "5")
@@ -189,6 +196,12 @@ func TestATableContinuesWithAHigherBudget(t *testing.T) {
 	interrupt()
 	require.Error(t, <-ended)
 
+	if forgetBatch {
+		db, err := sql.Open("sqlite", filepath.Join(x.dir, "answers.db"))
+		require.NoError(t, err)
+		_, err = db.Exec("UPDATE runs SET batch = ''")
+		require.NoError(t, errors.Join(err, db.Close()))
+	}
 	out, _ := x.must(in, "--ask", "q={Name}", "--budget", "1M tokens")
 	require.Equal(t, "Name,q\na,a\nb,b\nc,c\nd,d\ne,e\nf,f\n", out)
 }

@@ -33,8 +33,12 @@ func (j *Job) start(ctx context.Context, id string, table *client.Table) (*clien
 		}
 	}
 	if r.batch == "" && r.file == j.file { // The command ended without the response.
-		if b, err := j.create(ctx, id, r, table); fault.KindOf(err) != fault.Conflict {
-			return b, err
+		b, err := j.create(ctx, id, r, table)
+		if err == nil { // A repeated request does not change the budget.
+			return j.setBudget(ctx, b)
+		}
+		if fault.KindOf(err) != fault.Conflict {
+			return nil, err
 		}
 	}
 	r = run{file: j.file, key: randomName()}
