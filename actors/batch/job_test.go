@@ -453,13 +453,18 @@ func TestAJobSurvivesFaults(t *testing.T) {
 func TestANewDriverKnowsTheOpenQuestions(t *testing.T) {
 	p := newPlant(t, 100)
 	p.letGo()
-	// Both rows get the answer x. The second gets it when the next question of the first is open.
-	id := p.startJob("a\nx\n\"#echo latency=1s\nx\"\n", recipe("b={a}", "c=#echo hang\n{b}"))
-	p.until(id, func(s batch.State) bool { return s.Line >= 2 })
+	// The rows get the answers x, z and x. The last two get them from a new driver, while the next
+	// question of the first is open. Each row has two lines.
+	id := p.startJob(fmt.Sprintf("a\nx\n\"%sz\"\n\"%[1]sx\"\n", lateMark), recipe("b={a}", "c=#echo hang\n{b}"))
+	p.until(id, func(s batch.State) bool { return s.Line == 3 })
 	p.moved()
-	p.until(id, func(s batch.State) bool { return s.Completed == 2 })
-	again(p, func(ctx context.Context) (any, error) {
-		return p.sys.Router.Ask(ctx, taskactor.Key(batch.LineID(id, 1)), &task.Cancel{})
-	})
-	require.EqualValues(t, 2, p.final(id).Failed, "the second row shares the outcome, and does not hang with a task of its own")
+	close(p.echo.late)
+	// Once the new driver has created line 3, it has read which questions are open.
+	p.until(id, func(s batch.State) bool { return s.Line >= 5 })
+	for _, line := range []uint64{1, 3} {
+		again(p, func(ctx context.Context) (any, error) {
+			return p.sys.Router.Ask(ctx, taskactor.Key(batch.LineID(id, line)), &task.Cancel{})
+		})
+	}
+	require.EqualValues(t, 3, p.final(id).Failed, "the last row shares the outcome, and does not hang with a task of its own")
 }

@@ -60,15 +60,22 @@ const (
 type held struct {
 	*engine.Echo
 	gate chan struct{}
+	late chan struct{} // Prompts that begin with lateMark wait for this one instead.
 
 	mu    sync.Mutex
 	asked []string // the last message of each request
 	last  *engine.Request
 }
 
+const lateMark = "#echo latency=3ms\n"
+
 func (h *held) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
+	gate := h.gate
+	if strings.HasPrefix(r.Messages[len(r.Messages)-1].Content, lateMark) {
+		gate = h.late
+	}
 	select {
-	case <-h.gate:
+	case <-gate:
 		h.mu.Lock()
 		h.asked, h.last = append(h.asked, r.Messages[len(r.Messages)-1].Content), r
 		h.mu.Unlock()
@@ -91,7 +98,7 @@ func newPlant(t *testing.T, window int) *plant {
 	policy := taskactor.DefaultPolicy(rand.Float64)
 	policy.BackoffMin, policy.BackoffMax, policy.Attempts = 5*time.Millisecond, 20*time.Millisecond, 2
 	janitor := file.NewJanitor(0, log)
-	p.echo = &held{Echo: engine.NewEcho(engine.EchoOptions{Directives: true}), gate: p.gate}
+	p.echo = &held{Echo: engine.NewEcho(engine.EchoOptions{Directives: true}), gate: p.gate, late: make(chan struct{})}
 	var err error
 	p.sys, err = actors.New(actors.Options{
 		Node: "n1", Store: p.store, Engines: []actors.Engine{{Engine: p.echo, Identity: "echo", Concurrency: 64, Prefetch: 64}},
