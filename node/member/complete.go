@@ -36,7 +36,7 @@ func (mb *Membership) logCompleteness(ctx context.Context, overview *Overview) {
 		switch {
 		case state.warned:
 			again = time.After(incompleteEvery)
-		case !state.complete:
+		case !state.complete || !view.Redundancy.Whole: // A look may also have timed out.
 			continue
 		}
 		select {
