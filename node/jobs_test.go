@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/file"
@@ -100,4 +101,21 @@ func TestASwappedModelIsAskedAgain(t *testing.T) {
 	change(t, n, "POST", "/v1/engines/gpu/swap", wire.EngineSwap{Spec: wire.EngineSpec{URL: teller(t, "two", &two)}})
 	require.EqualValues(t, 2, asked())
 	require.Zero(t, asked())
+}
+
+func TestALineWithoutAnEngineIsAResult(t *testing.T) {
+	n := boot(t, testConfig(t))
+	// The cells differ, but have the same answer, so one of their second questions needs no engine.
+	in := upload(t, n, "t.csv", "a\nx\n\"#echo latency=1ms\nx\"\n")
+	ask := func(method, path string, body any) (out map[string]any) {
+		require.Equal(t, 200, call(t, n, method, path, body, &out).StatusCode, "%v", out)
+		return out
+	}
+	table := map[string]any{"questions": []any{
+		map[string]any{"column": "b", "question": "{a}"}, map[string]any{"column": "c", "question": "C {b}"}}}
+	id := ask("POST", "/v1/batches", map[string]any{"input_file_id": in, "table": table})["id"].(string)
+	require.EqualValues(t, 1, awaitRun(t, id, ask)["job"].(map[string]any)["supplied"])
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		assert.Equal(c, 2, strings.Count(content(t, n, "/v1/results?batch="+id), `"answer":"C x"`))
+	}, time.Minute, 20*time.Millisecond)
 }

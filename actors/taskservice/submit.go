@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/google/uuid"
 
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
@@ -93,14 +95,31 @@ func (s *Service) SubmitTraced(ctx context.Context, specs []Traced) []Submitted 
 	return out
 }
 
+const endedLinesMax = 256 // lines with an outcome that are submitted at once
+
 // SubmitLines makes tasks of the lines of batches, which checked them when they were created. They belong to whom their batch does.
 func (s *Service) SubmitLines(ctx context.Context, lines []*task.Submit) []error {
-	out, all := make([]Submitted, len(lines)), make([]entry, len(lines))
+	out, all := make([]Submitted, len(lines)), make([]entry, 0, len(lines))
+	var ended errgroup.Group
+	ended.SetLimit(endedLinesMax)
 	for i, m := range lines {
 		m.Model = m.Spec.ModelOr(s.settings.Load().DefaultModel)
-		all[i] = entry{id: tenant.Beside(m.Line.Batch, m.Spec.ID), m: m, out: &out[i]}
+		e := entry{id: tenant.Beside(m.Line.Batch, m.Spec.ID), m: m, out: &out[i]}
+		if m.Outcome == nil {
+			all = append(all, e)
+			continue
+		}
+		// A task that ends at once needs its actor. Only the shard's owner can give it a time that
+		// is not behind the cursors of sinks and result streams.
+		ended.Go(func() error {
+			if s.resubmit(ctx, &e); e.out.Err == nil && !e.out.Existed {
+				s.countAccepted(tenant.Of(e.id), 1)
+			}
+			return nil
+		})
 	}
 	s.create(ctx, all)
+	_ = ended.Wait() // The errors are in out.
 	errs := make([]error, len(lines))
 	for i := range out {
 		errs[i] = out[i].Err
@@ -157,9 +176,7 @@ func (s *Service) create(ctx context.Context, all []entry) (existed bool, fresh,
 		switch {
 		case err == nil:
 			e.out.Version, e.out.State = 1, task.Pending
-			if e.m.Outcome == nil { // The metrics count the work of engines, and this task has ended.
-				accepted[tenant.Of(e.id)]++
-			}
+			accepted[tenant.Of(e.id)]++
 			fresh++
 			bytes += e.m.Spec.Bytes()
 		case fault.KindOf(err) == fault.Conflict:
@@ -173,10 +190,14 @@ func (s *Service) create(ctx context.Context, all []entry) (existed bool, fresh,
 		}
 	}
 	for name, n := range accepted {
-		s.o.System.Tenants().Accepted(name, n)
-		s.o.System.History().Submitted(name, n)
+		s.countAccepted(name, n)
 	}
 	return existed, fresh, bytes
+}
+
+func (s *Service) countAccepted(tenantName string, tasks int) {
+	s.o.System.Tenants().Accepted(tenantName, tasks)
+	s.o.System.History().Submitted(tenantName, tasks)
 }
 
 // resubmit asks a task that exists whether it is the same.
