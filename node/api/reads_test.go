@@ -125,7 +125,7 @@ func TestSlowReadersOfResultsKeepTheirMemory(t *testing.T) {
 func TestReadRoutesExist(t *testing.T) {
 	keys := api.WithAccess(api.Access{Keys: &apikey.Keys{}, Audit: &audit.Log{}})
 	s, err := api.New(apitest.New(), keys, api.WithSinks(busySinks{}), api.WithSources(struct{ api.Sources }{}),
-		api.WithSchedules(struct{ api.Schedules }{}),
+		api.WithSchedules(struct{ api.Schedules }{}), api.WithRecipes(struct{ api.Recipes }{}),
 		api.WithUsage(api.Usage{Report: func(context.Context, usage.Query) ([]usage.Row, error) { return nil, nil }}),
 		api.WithOpenAI(openai.Deps{Files: struct{ openai.Files }{}, Batches: struct{ openai.Batches }{}}))
 	require.NoError(t, err)

@@ -32,7 +32,7 @@ type Limits struct {
 	Heartbeat      time.Duration `koanf:"heartbeat" doc:"Interval at which an idle stream of results or events sends a sign of life." dynamic:"true"`
 	ResultsPoll    time.Duration `koanf:"results_poll" doc:"Interval at which followed results check for new ones." dynamic:"true"`
 
-	ListsMax int64 `koanf:"lists_max" doc:"Memory in bytes for lists, results and downloads. Further requests wait." dynamic:"true"`
+	ListsMax int64 `koanf:"lists_max" doc:"Memory in bytes for lists, results and downloads. Further requests wait. 0: 128 MiB." dynamic:"true"`
 }
 
 // Default fits a node with a few GB of memory.
