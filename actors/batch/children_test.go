@@ -12,6 +12,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
+	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -28,7 +29,7 @@ func parquetOfCities(t *testing.T) string {
 // expanding returns a batch whose expansion has begun, and waits for a child until release.
 func (p *plant) expanding() (id string, release func()) {
 	p.letGo()
-	release = p.batches.TakeChildren("", true)
+	release = p.batches.TakeChildren(tenant.Default, true)
 	id = p.create(parquetOfCities(p.t), ask("{City}"))
 	p.until(id, func(s batch.State) bool { return len(s.Expanders) == 1 })
 	return id, release
@@ -112,7 +113,7 @@ func TestOneTenantCannotTakeAllChildren(t *testing.T) {
 	require.Equal(t, batch.Completed, p.final(id).Phase)
 	require.Equal(t, "City,c0\nRome,Rome\n", p.content(id, "csv"))
 
-	release := p.batches.TakeChildren("", false)
+	release := p.batches.TakeChildren(tenant.Default, false)
 	table := p.put(parquetOfCities(t))
 	_, err := p.batches.Preview(t.Context(), p.put("City\nRome\n"), 1, tablefile.Options{})
 	require.NoError(t, err, "a text needs no child")

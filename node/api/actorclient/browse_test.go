@@ -53,7 +53,10 @@ func TestANodeWithoutTheCall(t *testing.T) {
 	require.NoError(t, err)
 
 	alone := client(t, []string{old.URL}, actorclient.WithPatience(100*time.Millisecond))
-	_, err = alone.Actor("account", "a").History(t.Context(), 0, 0)
+	require.Eventually(t, func() bool { // The patience can also end during a try.
+		_, err = alone.Actor("account", "a").History(t.Context(), 0, 0)
+		return fault.KindOf(err) != fault.Timeout
+	}, time.Minute, time.Millisecond)
 	require.Equal(t, fault.Unavailable, fault.KindOf(err), "%v", err)
 	require.ErrorContains(t, err, "version does not support")
 }

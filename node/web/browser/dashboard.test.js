@@ -104,6 +104,7 @@ test('tabs share a session, two nodes of a host do not, and a sign-out ends it o
 
 test('an id finds its task', async () => {
   await open('#/tasks');
+  await page.getByRole('heading', { name: 'Tasks' }).waitFor(); // The previous page has a search box too.
   await page.getByRole('searchbox').fill(' good-7 ');
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: 'good-7' }).waitFor();
