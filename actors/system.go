@@ -407,7 +407,7 @@ func (s *System) finished(n entity.Note) {
 	if n.What != entity.Committed {
 		return
 	}
-	if r, ok := n.State.(task.Record); ok && r.State.Final() && r.UpdatedAt.Equal(r.EndedAt) {
+	if r, ok := n.State.(task.Record); ok && r.Parent == nil && r.State.Final() && r.UpdatedAt.Equal(r.EndedAt) {
 		s.opt.Meter.Finished.WithLabelValues(r.State.String()).Inc()
 		s.opt.Meter.Observe(metrics.PhaseTotal, r.EndedAt.Sub(r.CreatedAt))
 	}
@@ -416,7 +416,10 @@ func (s *System) finished(n entity.Note) {
 // Busy returns how many requests are under way, and answers on their way to tasks.
 func (s *System) Busy() (n int) {
 	for _, e := range s.Engines() {
-		n += e.InFlight + e.Unrecorded
+		n += e.Unrecorded
+		if !slices.Contains(e.Models, task.FlowQueues) { // A flow loses nothing when it is stopped.
+			n += e.InFlight
+		}
 	}
 	return n
 }

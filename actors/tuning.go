@@ -53,6 +53,9 @@ func (s *System) SetPolicy(p taskactor.Policy) { s.tasks.SetPolicy(s.hooked(p)) 
 func (s *System) hooked(p taskactor.Policy) taskactor.Policy {
 	p.Abort, p.Tracer, p.Log = s.remote.Abort, s.opt.Tracer, s.opt.Log
 	p.Ended = func(id string, r task.Record) {
+		if r.Parent != nil {
+			return
+		}
 		s.opt.Meter.Tenants.Finished(tenant.Of(id), r.State.String())
 		s.opt.Meter.History.Ended(endedOf(id, &r))
 	}

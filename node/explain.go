@@ -42,11 +42,33 @@ func (s *service) Explain(ctx context.Context, id string) (x api.Explained, err 
 	if n := len(r.Attempts); n > 0 && r.State == task.Running {
 		scene.Claimed = s.sys.Ahead(r.Attempts[n-1].Node, r.Boot, task.Ref{ID: whole, Attempt: r.Attempt})
 	}
+	if r.State == task.Running && r.Lane().IsFlow() {
+		scene.Subtask = s.explainSubtask(ctx, &r)
+	}
 	if waits {
 		scene.Ahead = s.ahead(ctx, whole, &r)
 		scene.Quota = s.quotaOf(ctx, tenant.Of(whole), r.Spec.PriorityOr())
 	}
 	return api.Explained{Record: &r, Steps: steps, Why: explain.Explain(scene)}, nil
+}
+
+// subtaskReads bounds the search for an open subtask.
+const subtaskReads = 8
+
+// explainSubtask explains an open subtask of the newest stage, or returns nil if it finds none.
+// Subtasks end roughly in their order.
+func (s *service) explainSubtask(ctx context.Context, r *task.Record) *explain.Why {
+	if len(r.Stages) == 0 {
+		return nil
+	}
+	stage := r.Stages[len(r.Stages)-1]
+	for i := range min(stage.Count, subtaskReads) {
+		x, err := s.Explain(ctx, r.Subtasks().ID(stage.First+(stage.Ended+i)%stage.Count))
+		if err == nil && !x.Record.State.Final() {
+			return &x.Why
+		}
+	}
+	return nil
 }
 
 // quotaOf says what the tenant of a waiting task may have, and has.

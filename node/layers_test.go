@@ -27,6 +27,7 @@ var layers = [][]string{
 	{"actors/pipeline/dispatch"},
 	{"actors/engine"},
 	{"actors/tool"},
+	{"actors/report"},
 	{"actors/batch", "actors/admin/settings"},
 	{"actors/sink/sinkactor", "actors/feed/feedactor", "actors/schedule/scheduleactor", "actors/quota/quotaactor"},
 	{"actors/sink/dest", "actors/admin/retention"},

@@ -464,7 +464,7 @@ func (n *Node) policy(c *Config) taskactor.Policy {
 	return taskactor.Policy{Timeout: cmp.Or(t.Timeout, min(time.Minute, t.TimeoutMax)), Renewable: t.Timeout == 0, TimeoutMax: t.TimeoutMax,
 		LeaseMargin: t.LeaseMargin, Attempts: t.Attempts, BackoffMin: t.BackoffMin,
 		BackoffMax: t.BackoffMax, SlowFactor: t.SlowFactor, MovesMax: t.MovesMax, Jitter: rand.Float64,
-		Budget: n.budget}
+		Budget: n.budget, Flows: func() bool { return n.flowGate("a flow") == nil }}
 }
 
 // fatal ends the node from inside: Done closes, and whoever runs it stops it.

@@ -12,6 +12,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/outbound/egress"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool"
+	"github.com/open-autoglm/autoglm/actors/tool/flow"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/node/member"
 
@@ -59,6 +60,9 @@ func (n *Node) startTools() (all []actors.Engine, err error) {
 		return nil, err
 	}
 	for _, k := range tool.Kinds() {
+		if k.Open == nil { // The kind runs as a flow.
+			continue
+		}
 		runner, err := k.Open(&n.toolHost)
 		if err != nil {
 			return nil, err
@@ -71,6 +75,8 @@ func (n *Node) startTools() (all []actors.Engine, err error) {
 		all = append(all, actors.Engine{Engine: tool.NewEngine(k.Name, runner), Endpoints: []string{task.EndpointTool},
 			Concurrency: slots, Spare: spare(slots)})
 	}
+	all = append(all, actors.Engine{Engine: tool.NewEngine(task.FlowKind, flow.NewRunner(&n.toolHost)),
+		Endpoints: []string{task.EndpointTool}, Concurrency: flow.Slots, Spare: spare(flow.Slots)})
 	n.tools = len(all)
 	return all, nil
 }
@@ -101,6 +107,17 @@ func (n *Node) admitTool(ctx context.Context, field string, t task.Tool) error {
 	}
 	return n.toolHost.Admit(ctx, field, t)
 }
+
+// flowGate refuses a feature that needs subtasks while a live node cannot run them.
+func (n *Node) flowGate(what string) error {
+	if n.member == nil {
+		return nil
+	}
+	return member.VersionGate(n.svc.members(), member.LevelFlows, what)
+}
+
+// admitReport refuses a report that could only fail.
+func (n *Node) admitReport(_ context.Context, _ *task.Report) error { return n.flowGate("a report") }
 
 // toolGate refuses an added kind of tool while a live node has not announced it. Such a node could
 // become the owner of the task, or claim one of its other steps.

@@ -117,7 +117,7 @@ func (b *Batches) forgetLines(ctx context.Context, id string, shard int) error {
 			room <- struct{}{}
 			wg.Go(func() {
 				defer func() { <-room }()
-				_, errs[i] = b.o.Router.Ask(ctx, taskactor.Key(LineID(id, number)), &task.Forget{Batch: id})
+				errs[i] = taskactor.Delete(ctx, b.o.Router, LineID(id, number), task.Forget{Batch: id})
 			})
 		}
 		wg.Wait()

@@ -72,6 +72,9 @@ func (r *Runner) Prepare(ctx context.Context, models []string, w *task.Work) (*R
 	model := modelOf(w.Record.Lane().Model, models)
 	if ask.Tool != nil {
 		ask.Tool.Key, ask.Tool.Tenant = task.ToolKey(w.ID, ask.Tool.Question), tenant.Of(w.ID)
+		if flow := ask.Tool.Flow; flow != nil {
+			flow.Work, flow.DataSHA256 = w, a.DataSHA256
+		}
 		return &Request{Model: model, Tool: ask.Tool, Trace: w.Record.Trace}, a, nil
 	}
 	return &Request{
@@ -109,7 +112,7 @@ func (r *Runner) Ask(ctx context.Context, e Engine, q *Request, w *task.Work, a 
 	}
 	a.EndedAt = r.Now()
 	r.Meter.Observe(metrics.PhaseRun, a.EndedAt.Sub(a.StartedAt))
-	a.Status, a.Body, a.Reasoning = res.Status, res.Raw, res.Reasoning
+	a.Status, a.Body, a.Reasoning, a.Details = res.Status, res.Raw, res.Reasoning, res.Details
 	a.Text, a.FinishReason, a.Model, a.PromptTokens, a.OutputTokens = res.Text, res.FinishReason, res.Model, res.PromptTokens, res.OutputTokens
 	if a.Warning = res.Warning; res.Truncated {
 		r.Meter.Truncated.WithLabelValues(e.Name()).Inc()

@@ -47,12 +47,14 @@ func (d watchdog) run(parent context.Context, x *task.Work, ask func(context.Con
 
 // check returns why the request must stop, or renews its lease in time.
 func (d watchdog) check(ctx context.Context, x *task.Work, sent time.Time) error {
-	t := d.progress.timing(sent)
-	t.timeout, t.limit, t.try = x.Timeout, x.Limit, x.Record.Tries
-	if err := t.overdue(); err != nil {
-		return err
+	if !x.Record.Lane().IsFlow() { // A flow waits for subtasks, which have their own limits.
+		t := d.progress.timing(sent)
+		t.timeout, t.limit, t.try = x.Timeout, x.Limit, x.Record.Tries
+		if err := t.overdue(); err != nil {
+			return err
+		}
+		d.progress.poll(ctx, d.engine, x.Timeout)
 	}
-	d.progress.poll(ctx, d.engine, x.Timeout)
 	if x.Remaining() < x.Timeout {
 		d.renew(ctx, x)
 	}

@@ -50,47 +50,31 @@ func (r *Record) ask(data *string, rendered bool) (Ask, error) {
 		return Ask{}, err
 	}
 	at, past := s.walk(r.Answers)
-	a := Ask{DataAt: -1, MaxTokens: s.MaxTokens, Temperature: s.Temperature, Format: s.formatAt(at),
-		ReasoningEffort: s.ReasoningEffort, Params: s.Params}
 	e := &scene{spec: s, past: past, data: data, rendered: rendered}
 	step := s.step(at.question)
-	if step != nil && step.tool() {
-		if rendered {
-			c, err := e.call(at.question)
-			return Ask{DataAt: -1, Format: a.Format, Tool: c}, err
+	if r.flowAt(at) != "" || step != nil && step.tool() {
+		if !rendered {
+			return Ask{DataAt: -1}, nil
 		}
-		return Ask{DataAt: -1}, nil
+		return r.askTool(e, at)
 	}
-	lead, rest := s.Messages, []Message(nil)
-	if len(lead) > 0 && lead[0].Role == "system" {
-		lead, rest = s.Messages[:1], s.Messages[1:]
-	} else if lead, rest = nil, s.Messages; s.System != "" {
-		lead = []Message{{Role: "system", Content: s.System}}
-	}
-	if len(s.Messages) == 0 && s.Prompt != "" {
+	a := s.parameters(step)
+	a.Format = s.formatAt(at)
+	rest := s.Messages
+	if len(rest) > 0 && rest[0].Role == "system" {
+		rest = rest[1:]
+	} else if len(rest) == 0 && s.Prompt != "" {
 		rest = []Message{{Role: "user", Content: s.Prompt}}
 	}
-	history := true
-	if step != nil && !step.plain() {
-		history = step.Map == nil && (step.History == nil || *step.History)
-		if step.System != "" {
-			lead = []Message{{Role: "system", Content: step.System}}
-		}
-		if step.MaxTokens > 0 {
-			a.MaxTokens = step.MaxTokens
-		}
-		if step.Temperature != nil {
-			a.Temperature = step.Temperature
-		}
-		a.ReasoningEffort = cmp.Or(step.ReasoningEffort, s.ReasoningEffort)
-		a.Params = overrideParams(s.Params, step.Params)
-	}
-	a.Messages = slices.Clone(lead)
+	history := step == nil || step.Map == nil && (step.History == nil || *step.History)
 	if history {
 		if s.asksFirst() {
-			a.DataAt = len(lead) + questionIn(rest)
-			if len(rest) == 0 {
+			switch {
+			case r.IsReport(): // Later steps see the report instead of the table.
+			case len(rest) == 0:
 				a.DataAt = 0
+			default:
+				a.DataAt = len(a.Messages) + questionIn(rest)
 			}
 			a.Messages = append(a.Messages, rest...)
 		}
@@ -128,6 +112,49 @@ func (r *Record) ask(data *string, rendered bool) (Ask, error) {
 	return a, nil
 }
 
+// parameters returns the system message and the parameters of a step, or of the prompt for nil.
+func (s *Spec) parameters(step *TaskStep) Ask {
+	a := Ask{DataAt: -1, MaxTokens: s.MaxTokens, Temperature: s.Temperature, ReasoningEffort: s.ReasoningEffort, Params: s.Params}
+	if len(s.Messages) > 0 && s.Messages[0].Role == "system" {
+		a.Messages = slices.Clone(s.Messages[:1])
+	} else if s.System != "" {
+		a.Messages = []Message{{Role: "system", Content: s.System}}
+	}
+	if step == nil || step.plain() {
+		return a
+	}
+	if step.System != "" {
+		a.Messages = []Message{{Role: "system", Content: step.System}}
+	}
+	a.MaxTokens, a.Temperature = cmp.Or(step.MaxTokens, s.MaxTokens), cmp.Or(step.Temperature, s.Temperature)
+	a.ReasoningEffort = cmp.Or(step.ReasoningEffort, s.ReasoningEffort)
+	a.Params = overrideParams(s.Params, step.Params)
+	return a
+}
+
+// askTool makes the call of a tool or a flow.
+func (r *Record) askTool(e *scene, at place) (a Ask, err error) {
+	a = Ask{DataAt: -1, Format: r.FormatOr(), Tool: &Call{Question: at.question}}
+	kind, data := r.flowAt(at), ""
+	switch kind {
+	case FlowReport:
+	case FlowMap:
+		if e.data == nil {
+			return a, ErrNeedsData
+		}
+		a.Part, data = &Part{Of: 1, Gathered: true}, *e.data
+	default:
+		if a.Tool, err = e.call(at.question); err != nil {
+			return a, err
+		}
+	}
+	a.Tool.DataURL = r.Spec.DataURL
+	if kind != "" {
+		a.Tool.Flow = &FlowCall{Kind: kind, Model: r.Spec.laneAt(at, r.ownLane()).Model, Data: data}
+	}
+	return a, nil
+}
+
 // questionIn is the message that data belongs to: the last one of a user, else the first.
 func questionIn(ms []Message) int {
 	for i := len(ms) - 1; i > 0; i-- {
@@ -144,6 +171,9 @@ func (r *Record) FormatOr() json.RawMessage {
 		return r.Spec.FormatOr()
 	}
 	at, _ := r.Spec.walk(r.Answers)
+	if r.flowAt(at) == FlowMap {
+		return nil
+	}
 	return r.Spec.formatAt(at)
 }
 
@@ -216,9 +246,14 @@ func (e *scene) question(at place) (string, error) {
 	case step.Map != nil:
 		root["parts"] = at.merges
 	}
-	said, err := e.text(at.question, text, root)
+	return e.nonEmptyText(at.question, text, root)
+}
+
+// nonEmptyText renders the template of a user message.
+func (e *scene) nonEmptyText(q int, template string, more map[string]any) (string, error) {
+	said, err := e.text(q, template, more)
 	if err == nil && said == "" {
-		err = e.failed(at.question, errors.New("the text is empty"))
+		err = e.failed(q, errors.New("the text is empty"))
 	}
 	return said, err
 }

@@ -19,6 +19,7 @@
 //	running   refused          -> failed
 //	running   cancel_asked     -> cancelled
 //	running   expired          -> failed
+//	running   progressed       -> running
 //	completed callback_sent    -> completed
 //	completed callback_lost    -> completed
 //	completed callback_gave_up -> completed
@@ -40,6 +41,8 @@
 //	Spec, Answers ── walk ──► place ── Ask(data) ──► messages
 //	                            │
 //	                            └── Ends ──► step_done or answered
+//
+// A report, a map and a loop are flows: their attempt submits subtasks and combines the answers.
 //
 // Who fetches data and asks engines is package engine.
 package task

@@ -85,8 +85,17 @@ func (r *Record) Warning() string {
 // question would end in the same way again.
 func (r *Record) CheckIntermediate(a *Answer) error {
 	at, _ := r.Spec.walk(r.Answers)
+	err := errIncomplete(r.Where(), a.incomplete(r.Spec.step(at.question)))
+	if err == nil {
+		return nil
+	}
+	return Rejected(a, &BrokenForm{Text: a.Text, Cut: true, Err: err})
+}
+
+// errIncomplete returns the error for an incomplete answer that later steps need, or nil.
+func errIncomplete(where string, reason Incomplete) error {
 	var problem, remedy string
-	switch a.incomplete(r.Spec.step(at.question)) {
+	switch reason {
 	case CutOff:
 		problem, remedy = "was cut off at the length limit", "raise max_tokens, ask for a shorter answer, or use a longer context"
 	case Filtered:
@@ -96,6 +105,6 @@ func (r *Record) CheckIntermediate(a *Answer) error {
 	default:
 		return nil
 	}
-	err := fault.New(fault.Invalid, "task.step", "", "the answer to %s %s, so later steps cannot use it", r.Where(), problem)
-	return Rejected(a, &BrokenForm{Text: a.Text, Cut: true, Err: err.WithRemedy("%s", remedy)})
+	return fault.New(fault.Invalid, "task.step", "", "the answer to %s %s, so later steps cannot use it", where, problem).
+		WithRemedy("%s", remedy)
 }

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -12,19 +13,31 @@ const EndpointTool = "tool"
 
 // Lane is the lot, without a tenant, that the next question waits in: its step's, else the task's.
 func (r *Record) Lane() Lot {
-	own := Lot{r.Model, r.Spec.EndpointOr(), tenant.Default}
-	if !r.Spec.OwnLanes() {
+	own := r.ownLane()
+	if !r.Spec.OwnLanes() && !r.Parallel && !r.IsReport() {
 		return own
 	}
 	at, _ := r.Spec.walk(r.Answers)
-	return r.Spec.laneAt(at, own)
+	lane := r.Spec.laneAt(at, own)
+	if r.flowAt(at) != "" {
+		return Lot{ToolModel(FlowKind, lane.Model), EndpointTool, own.Tenant}
+	}
+	return lane
 }
 
+func (r *Record) ownLane() Lot { return Lot{r.Model, r.Spec.EndpointOr(), tenant.Default} }
+
+// laneAt returns the queue of a question. For a flow, it is the queue of the subtasks.
 func (s *Spec) laneAt(at place, own Lot) Lot {
 	step := s.step(at.question)
 	switch {
 	case step == nil:
 	case step.tool():
+		if flow, ok := step.Tool.(FlowTool); ok {
+			model, _ := flow.Uses()
+			own.Model = cmp.Or(model, own.Model)
+			break
+		}
 		model, _ := toolQueue(step.tools()[0])
 		return Lot{model, EndpointTool, own.Tenant}
 	case step.Map != nil && at.part.Level == 0 && step.Map.Model != "":
@@ -75,6 +88,8 @@ func (s *Spec) Lanes(model string) (all []Wanted) {
 			l := s.laneAt(place{question: q, part: Part{Level: level}}, own)
 			switch {
 			case step == nil || l == own:
+			case step.tool() && l.Endpoint != EndpointTool:
+				field = s.fieldOf(q) + "." + step.Tool.Kind() + ".model"
 			case step.tool():
 				_, path := toolQueue(step.tools()[0])
 				field = s.fieldOf(q) + path
@@ -84,6 +99,12 @@ func (s *Spec) Lanes(model string) (all []Wanted) {
 				field = s.fieldOf(q) + ".model"
 			}
 			add(l, field)
+		}
+		if step != nil {
+			for _, t := range usedTools(step.Tool) {
+				model, path := toolQueue(t)
+				add(Lot{model, EndpointTool, own.Tenant}, s.fieldOf(q)+"."+step.Tool.Kind()+".tools"+path)
+			}
 		}
 	}
 	return all

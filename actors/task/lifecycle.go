@@ -40,6 +40,7 @@ const (
 	CallbackGaveUp       // the callback's tries are used up, or it answered 410
 	Retried              // a person had it tried again, as another task: this one only names it
 	Supplied             // The batch of the task had its answer, so no engine was asked.
+	Progressed           // A flow has begun a stage, or subtasks of the stage have ended.
 	numEvents
 )
 
@@ -52,14 +53,14 @@ const newerName = "newer" // in a task's history, as this program shows it
 var stateNames = [numStates]string{"none", "pending", "running", "completed", "failed", "cancelled"}
 var eventNames = [numEvents]string{"", "submitted", "claimed", "step_done", "answered", "attempt_failed", "lease_lost",
 	"owner_moved", "returned", "refused", "cancel_asked", "expired", "callback_sent", "callback_lost", "callback_gave_up", "retried",
-	"supplied"}
+	"supplied", "progressed"}
 
 // lifecycle is the whole life of a task; doc.go draws it and a test compares them.
 var lifecycle = [numStates][numEvents]State{
 	None:    {Submitted: Pending},
 	Pending: {Claimed: Running, CancelAsked: Cancelled, Expired: Failed, Supplied: Completed, Refused: Failed},
 	Running: {StepDone: Pending, Answered: Completed, AttemptFailed: Pending, LeaseLost: Pending, OwnerMoved: Pending, Returned: Pending,
-		Refused: Failed, CancelAsked: Cancelled, Expired: Failed},
+		Refused: Failed, CancelAsked: Cancelled, Expired: Failed, Progressed: Running},
 	Completed: {CallbackSent: Completed, CallbackLost: Completed, CallbackGaveUp: Completed},
 	Failed:    {CallbackSent: Failed, CallbackLost: Failed, CallbackGaveUp: Failed, Retried: Failed},
 	Cancelled: {CallbackSent: Cancelled, CallbackLost: Cancelled, CallbackGaveUp: Cancelled},

@@ -15,6 +15,7 @@ type (
 		Baggage    string `json:"baggage,omitempty"`     // W3C baggage of the request
 
 		Outcome *Outcome `json:"outcome,omitempty"` // of a line that no engine is asked about
+		Parent  *Parent  `json:"parent,omitempty"`  // of a subtask
 	}
 	// Done is the answer of an attempt.
 	Done struct {
@@ -64,6 +65,9 @@ type (
 	Forget struct {
 		Ended time.Time `json:"ended,omitzero"`  // only the task that ended then: its id may be of another one by now; zero: any
 		Batch string    `json:"batch,omitempty"` // by the batch, by its whole id, whose line it is: others leave lines alone
+
+		ByParent   bool `json:"by_parent,omitempty"`   // The sender may delete a subtask.
+		NoSubtasks bool `json:"no_subtasks,omitempty"` // The sender has deleted all subtasks.
 	}
 )
 

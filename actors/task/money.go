@@ -131,11 +131,16 @@ func Rejected(a *Answer, err error) error {
 	return err
 }
 
-// Costs returns what all answers cost, including the rejected ones.
+// Costs returns what all answers cost, including the rejected ones and those of subtasks.
 func (r *Record) Costs() Costs {
 	all := r.LostCosts
 	for i := range r.Answers {
 		all = all.Plus(r.Answers[i].Charge().Cost)
+	}
+	for i := range r.Stages {
+		for _, cost := range r.Stages[i].Costs {
+			all = all.Plus(cost)
+		}
 	}
 	return all
 }

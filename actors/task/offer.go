@@ -93,7 +93,7 @@ func Serves(offers []string, queue string) bool {
 	l := SplitQueue(queue)
 	return slices.ContainsFunc(offers, func(o string) bool {
 		m := SplitQueue(o)
-		return m.Endpoint == l.Endpoint && m.Model == "*" && l.Model != AnyModel
+		return m.Endpoint == l.Endpoint && (m.Model == "*" && l.Model != AnyModel || m.Model == FlowQueues && l.IsFlow())
 	})
 }
 

@@ -13,6 +13,8 @@ type Part struct {
 	Index int `json:"index,omitempty"` // from 0
 	Of    int `json:"of"`              // questions of this level
 	Way   int `json:"way,omitempty"`   // how the data was split: wayFirst or wayTables
+
+	Gathered bool `json:"gathered,omitempty"` // The answer is that of a flow; see MapQuestions.
 }
 
 // place is what a task asks next.
@@ -40,6 +42,14 @@ func (s *Spec) walk(answers []Answer) (at place, past []outcome) {
 			}
 			past = append(past, outcome{answer: &answers[0]})
 			answers = answers[1:]
+			continue
+		}
+		if len(answers) > 0 && answers[0].Part != nil && answers[0].Part.Gathered {
+			last, texts := Part{Level: 1, Of: 1}, gathered(&answers[0])
+			if len(answers) == 1 {
+				return place{question: q, part: last, merges: texts}, past
+			}
+			past, answers = append(past, outcome{answer: &answers[1], merged: texts, part: last}), answers[2:]
 			continue
 		}
 		n := 0
@@ -141,7 +151,9 @@ func (r *Record) Where() string {
 		text += fmt.Sprintf(" (%s)", r.Spec.fieldOf(at.question))
 	}
 	switch {
-	case step == nil || step.Map == nil:
+	case step == nil || step.Map == nil || r.flowAt(at) != "":
+	case r.Parallel:
+		text += ", last merge"
 	case at.part.Level == 0 && at.part.Of == 0:
 		text += ", part 1"
 	case at.part.Level == 0:
@@ -160,6 +172,11 @@ func (r *Record) Pinned() string {
 	}
 	for i := range r.Answers {
 		if h := r.Answers[i].DataSHA256; h != "" {
+			return h
+		}
+	}
+	for i := range r.Stages {
+		if h := r.Stages[i].DataSHA256; h != "" {
 			return h
 		}
 	}

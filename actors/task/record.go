@@ -46,6 +46,11 @@ type Fact struct {
 
 	TraceState string `json:"trace_state,omitempty"` // Submitted: W3C tracestate beside Trace
 	Baggage    string `json:"baggage,omitempty"`     // Submitted: W3C baggage of the request
+
+	Parent   *Parent `json:"parent,omitempty"`    // Submitted: of a subtask
+	Parallel bool    `json:"parallel,omitempty"`  // Submitted: maps run as flows
+	AsReport bool    `json:"as_report,omitempty"` // Returned: a report answers the prompt instead
+	Stage    *Stage  `json:"stage,omitempty"`     // Progressed
 }
 
 // Answer is what an engine said, with what it took. rowWriter writes each field.
@@ -71,6 +76,8 @@ type Answer struct {
 	Second       *Place    `json:"second,omitempty"` // where a second run of the attempt made it; nil: it is of the engine that claimed it
 
 	Identity string `json:"identity,omitempty"` // of the model, for lines of batches; see engine.Identity
+
+	Details json.RawMessage `json:"details,omitempty"` // of a flow, like the facts of a report
 }
 
 // Place is an engine of a node.
@@ -224,6 +231,12 @@ type Record struct {
 
 	TraceState string `json:"trace_state,omitempty"` // W3C tracestate beside Trace, for engines
 	Baggage    string `json:"baggage,omitempty"`     // W3C baggage, for engines
+
+	Parent       *Parent  `json:"parent,omitempty"`        // of a subtask
+	Parallel     bool     `json:"parallel,omitempty"`      // Maps run as flows.
+	Overflow     *Failure `json:"overflow,omitempty"`      // why a report answers the prompt instead
+	Stages       []Stage  `json:"stages,omitempty"`        // of all flows so far
+	SubtaskCount int      `json:"subtask_count,omitempty"` // All subtasks have lower numbers.
 }
 
 // Tokens are as engines counted them.
@@ -232,12 +245,16 @@ type Tokens struct {
 	Output int `json:"output,omitempty"`
 }
 
-// Tokens are those of all answers, also of those that broke their form.
+// Tokens are those of all answers, including rejected answers and those of subtasks.
 func (r *Record) Tokens() Tokens {
 	n := r.Lost
 	for i := range r.Answers {
 		n.Prompt += r.Answers[i].PromptTokens
 		n.Output += r.Answers[i].OutputTokens
+	}
+	for i := range r.Stages {
+		n.Prompt += r.Stages[i].Tokens.Prompt
+		n.Output += r.Stages[i].Tokens.Output
 	}
 	return n
 }
@@ -280,8 +297,14 @@ func (r Record) Apply(f Fact) (Record, error) {
 		r.TraceState, r.Baggage = f.TraceState, f.Baggage
 		r.AtOnce = f.Spec.NotBefore == nil // whether one that is given is past, the owner's clock says
 		r.NotBefore = r.came()
+		r.Parent, r.Parallel, r.Keeps = f.Parent, f.Parallel, f.Parent != nil
 	}
 	switch f.Event {
+	case Progressed:
+		if f.Stage == nil {
+			return r, fault.New(fault.Corrupt, "task.apply", "", "%v without a stage", f.Event)
+		}
+		r.progress(*f.Stage)
 	case Claimed:
 		r.Attempt, r.Epoch, r.Boot, r.Lease = f.Attempt, f.Epoch, f.Boot, f.Until
 		r.Tries++
@@ -322,6 +345,9 @@ func (r Record) Apply(f Fact) (Record, error) {
 		}
 		if f.Event == OwnerMoved {
 			r.crashed(f)
+		}
+		if f.AsReport {
+			r.Overflow = f.Error
 		}
 		r.NotBefore, r.AtOnce, r.Keeps = f.At, true, f.Keeps
 		r.endAttempt(f)
@@ -370,6 +396,9 @@ func (r *Record) crashed(f Fact) {
 
 // came is when the task came, or was asked to come.
 func (r *Record) came() time.Time {
+	if r.Parent != nil {
+		return r.Parent.Since
+	}
 	if n := r.Spec.NotBefore; n != nil && n.After(r.CreatedAt) {
 		return n.UTC().Truncate(time.Microsecond) // as in its index key
 	}
@@ -396,7 +425,7 @@ func (r *Record) endAttempt(f Fact) {
 	}
 	if f.Answer != nil {
 		meta := *f.Answer
-		meta.Text, meta.Reasoning, meta.Body = "", "", nil // they are kept once, in Answers
+		meta.Text, meta.Reasoning, meta.Body, meta.Details = "", "", nil, nil // they are kept once, in Answers
 		last.Answer = &meta
 	}
 	r.Attempts = a

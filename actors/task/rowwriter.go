@@ -72,6 +72,10 @@ func (w *rowWriter) fact(f *Fact) {
 	w.flag("skip", f.Skip)
 	w.text("trace_state", f.TraceState)
 	w.text("baggage", f.Baggage)
+	pointer(w, "parent", f.Parent)
+	w.flag("parallel", f.Parallel)
+	w.flag("as_report", f.AsReport)
+	pointer(w, "stage", f.Stage)
 	w.buf.WriteByte('}')
 }
 
@@ -103,6 +107,7 @@ func (w *rowWriter) spec(s *Spec) {
 	w.text("retry_of", s.RetryOf)
 	w.text("reasoning_effort", s.ReasoningEffort)
 	w.value("params", &s.Params, len(s.Params) > 0)
+	pointer(w, "report", s.Report)
 	w.buf.WriteByte('}')
 }
 
@@ -126,6 +131,7 @@ func (w *rowWriter) answer(a *Answer) {
 	pointer(w, "part", a.Part)
 	pointer(w, "second", a.Second)
 	w.text("identity", a.Identity)
+	w.value("details", &a.Details, len(a.Details) > 0)
 	w.buf.WriteByte('}')
 }
 

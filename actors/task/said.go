@@ -28,6 +28,7 @@ type Said struct {
 	Shut   bool            `json:"shut,omitempty"`   // a Refusing
 	Always bool            `json:"always,omitempty"` // of it
 	Most   int             `json:"most,omitempty"`   // of it
+	Flow   *Failure        `json:"flow,omitempty"`   // of a FlowFailure
 }
 
 // SaidOf is what is kept of err; nil for nil.
@@ -49,6 +50,9 @@ func SaidOf(err error) *Said {
 			s.Broke, s.Cut = "", e.Text
 		}
 	}
+	if e, ok := errors.AsType[*FlowFailure](err); ok {
+		s.Flow = &e.Failure
+	}
 	_, s.Misfit = errors.AsType[*Misfit](err)
 	if e, ok := errors.AsType[*Refusing](err); ok {
 		s.Shut, s.Always, s.Most = true, e.Always, e.Most
@@ -63,6 +67,8 @@ func (s *Said) Err() error {
 	}
 	var err error = &heard{s.Text, &fault.Error{Op: "remote", Kind: fault.KindNamed(s.Kind), Remedy: s.Remedy, Err: errors.New(s.Text)}}
 	switch {
+	case s.Flow != nil:
+		return &FlowFailure{*s.Flow}
 	case s.Misfit:
 		err = &Misfit{err}
 	case s.Shut:

@@ -23,12 +23,18 @@ func (r *Record) SizeMax() int {
 	}
 	for _, a := range r.Answers {
 		n += textSize(a.Text) + textSize(a.Reasoning) + textSize(a.Warning) + len(a.Body) + textSize(a.Model) +
-			placeSize(a.Second) + 10*sizePart
+			placeSize(a.Second) + len(a.Details) + 10*sizePart
+	}
+	for _, s := range r.Stages {
+		n += textSize(s.Title) + (5+len(s.Costs))*sizePart
+	}
+	if r.Parent != nil {
+		n += textSize(r.Parent.ID) + 2*sizePart
 	}
 	if p := r.Repair; p != nil {
 		n += textSize(p.Text) + textSize(p.Error)
 	}
-	n += failureSize(r.Error) + failureSize(r.CallbackReason) + len(r.LostCosts)*sizePart
+	n += failureSize(r.Error) + failureSize(r.Overflow) + failureSize(r.CallbackReason) + len(r.LostCosts)*sizePart
 	if l := r.Line; l != nil {
 		n += textSize(l.Batch) + textSize(l.CustomID) + textSize(l.Model) + 2*sizePart
 	}
@@ -38,6 +44,10 @@ func (r *Record) SizeMax() int {
 	}
 	n += len(s.Request) + textSize(s.Endpoint) + paramsJSONSize(s.ReasoningEffort, s.Params)
 	n += textSize(s.ID) + textSize(s.Prompt) + textSize(s.System) + textSize(s.Model) + len(s.Format) + textSize(s.DataURL) + textSize(s.CallbackURL) + textSize(s.RetryOf)
+	if s.Report != nil {
+		b, _ := encodeUnescaped(s.Report) // It has only texts and numbers.
+		n += len(b) + sizePart
+	}
 	for _, m := range s.Messages {
 		n += textSize(m.Role) + textSize(m.Content) + sizePart
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/outbound/egress"
-	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -59,6 +58,8 @@ type Spec struct {
 
 	ReasoningEffort string                     `json:"reasoning_effort,omitempty" doc:"How much the model thinks before it answers; none switches thinking off. Empty: the engine's default." enum:"none,minimal,low,medium,high,xhigh,max"`
 	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of the request to the engine, like {\"top_k\":20}. null removes a default of the engine's settings."`
+
+	Report *Report `json:"report,omitempty" doc:"Answer the prompt with a report about tables, in which every number is computed."`
 }
 
 // Message is one turn of a conversation.
@@ -84,7 +85,7 @@ func (s *Spec) PriorityOr() int {
 
 // Bytes is what the task keeps of its client's words, for quotas.
 func (s *Spec) Bytes() int {
-	n := len(s.Prompt) + len(s.System) + len(s.Request) + len(s.Format) + paramsSize(s.Params)
+	n := len(s.Prompt) + len(s.System) + len(s.Request) + len(s.Format) + paramsSize(s.Params) + s.Report.size()
 	for _, m := range s.Messages {
 		n += len(m.Content)
 	}
@@ -152,7 +153,7 @@ func (s *Spec) checkFields() error {
 	case len(s.Steps) > StepsMax:
 		return bad("steps", "has %d entries, the limit is %d", len(s.Steps), StepsMax)
 	}
-	size := len(s.Prompt) + len(s.System)
+	size := len(s.Prompt) + len(s.System) + s.Report.size()
 	for i, m := range s.Messages {
 		if m.Role != "system" && m.Role != "user" && m.Role != "assistant" {
 			return bad(fmt.Sprintf("messages[%d].role", i), "is %q: use system, user or assistant", m.Role)
@@ -216,16 +217,14 @@ func (s *Spec) checkFields() error {
 	if err := s.validateSteps(); err != nil {
 		return err
 	}
+	if err := s.validateReport(); err != nil {
+		return err
+	}
 	return s.validateRequest()
 }
 
 // MayRead refuses a data_url that is not for the tenant of a task: the files of a node are the operator's.
-func (s *Spec) MayRead(whose string) error {
-	if scheme, _, _ := strings.Cut(s.DataURL, ":"); whose == tenant.Default || !strings.EqualFold(scheme, "file") {
-		return nil
-	}
-	return fault.New(fault.Refused, "task.validate", "data_url", "is a file on the node, which only the operator can use").WithRemedy("use an http(s) URL")
-}
+func (s *Spec) MayRead(whose string) error { return MayReadURL(s.DataURL, "data_url", whose) }
 
 func checkURL(raw, field string, schemes ...string) error {
 	if raw == "" {

@@ -36,18 +36,21 @@ func (s *Split) validate(field string) error {
 }
 
 // Of returns the parts of text, the same ones each time. Lines end with LF in them.
-func (s *Split) Of(text string) ([]string, error) {
+func (s *Split) Of(text string) ([]string, error) { return s.upTo(text, PartsMax) }
+
+// upTo is Of with a limit for the number of parts.
+func (s *Split) upTo(text string, limit int) ([]string, error) {
 	switch s.By {
 	case "bytes":
-		return s.bytes(text)
+		return s.bytes(text, limit)
 	case "rows":
 		head, rows, err := rowsOf(text)
 		if err != nil {
 			return nil, fault.New(fault.Invalid, "task.split", "map.split", "%w", err).WithRemedy("check that data_url returns the correct table")
 		}
-		return s.join(head, rows)
+		return s.join(head, rows, limit)
 	}
-	parts, err := s.join("", textio.SplitLines(text))
+	parts, err := s.join("", textio.SplitLines(text), limit)
 	return slices.DeleteFunc(parts, func(p string) bool { return strings.TrimSpace(p) == "" }), err // of blank lines there is nothing to ask
 }
 
@@ -69,11 +72,15 @@ func rowsOf(text string) (head string, rows []string, err error) {
 }
 
 // join makes parts of lines or rows.
-func (s *Split) join(head string, units []string) (parts []string, err error) {
+func (s *Split) join(head string, units []string, limit int) (parts []string, err error) {
+	size := 0
 	for from := 0; from < len(units); from += s.Size - s.Overlap {
 		to := min(from+s.Size, len(units))
-		if parts = append(parts, head+strings.Join(units[from:to], "")); len(parts) > PartsMax {
-			return nil, s.tooMany()
+		if parts = append(parts, head+strings.Join(units[from:to], "")); len(parts) > limit {
+			return nil, tooManyParts(limit)
+		}
+		if size += len(parts[len(parts)-1]); size > partsBytesMax {
+			return nil, errPartsTooLarge
 		}
 		if to == len(units) {
 			break
@@ -83,7 +90,7 @@ func (s *Split) join(head string, units []string) (parts []string, err error) {
 }
 
 // bytes cuts between runes: a part may have up to three bytes less than Size, an overlap up to three more.
-func (s *Split) bytes(text string) ([]string, error) {
+func (s *Split) bytes(text string, limit int) ([]string, error) {
 	var parts []string
 	for from := 0; ; {
 		to := runeStart(text, min(from+s.Size, len(text)))
@@ -95,8 +102,8 @@ func (s *Split) bytes(text string) ([]string, error) {
 			parts = append(parts, text[from:to])
 		}
 		switch next := runeStart(text, to-s.Overlap); {
-		case len(parts) > PartsMax:
-			return nil, s.tooMany()
+		case len(parts) > limit:
+			return nil, tooManyParts(limit)
 		case to >= len(text):
 			return parts, nil
 		case next > from:
@@ -115,6 +122,13 @@ func runeStart(text string, i int) int {
 	return max(i, 0)
 }
 
-func (s *Split) tooMany() error {
-	return fault.New(fault.TooLarge, "task.split", "map.split", "creates more than %d parts", PartsMax).WithRemedy("increase split.size, or split the data into several tasks")
+func tooManyParts(limit int) error {
+	return fault.New(fault.TooLarge, "task.split", "map.split", "creates more than %d parts", limit).
+		WithRemedy("increase split.size, or split the data into several tasks")
 }
+
+// partsBytesMax bounds all parts of lines or rows together. They repeat the header and the overlap.
+const partsBytesMax = 512 << 20
+
+var errPartsTooLarge = fault.New(fault.TooLarge, "task.split", "map.split", "creates parts of more than %d bytes in total", partsBytesMax).
+	WithRemedy("reduce split.overlap, or split the data into several tasks")

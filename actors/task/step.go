@@ -12,7 +12,7 @@ import (
 const (
 	StepPromptMax = 64 << 10 // bytes of one template
 	MapsMax       = 4        // steps of a task with a map
-	PartsMax      = 256      // parts of one map
+	PartsMax      = 256      // parts of a map that does not run as a flow
 	RepairMax     = 5
 	StepFirst     = "first" // names the answer to prompt or messages
 )

@@ -51,6 +51,9 @@ type Call struct {
 	Question int
 	Key      string // the same for all attempts, and of no other step: see ToolKey
 	Tenant   string // the owner of the task
+	DataURL  string // of the task
+
+	Flow *FlowCall // nil: the call is no flow
 
 	Args any // the rendered arguments of a registered kind, in a type of its choice
 
@@ -83,12 +86,26 @@ func (s *Spec) Tools() iter.Seq2[string, Tool] {
 	return func(yield func(string, Tool) bool) {
 		for i := range s.Steps {
 			for _, t := range s.Steps[i].tools() {
-				if !yield(fmt.Sprintf("steps[%d].%s", i, t.Kind()), t) {
+				field := fmt.Sprintf("steps[%d].%s", i, t.Kind())
+				if !yield(field, t) {
 					return
+				}
+				for _, used := range usedTools(t) {
+					if !yield(field+".tools."+used.Kind(), used) {
+						return
+					}
 				}
 			}
 		}
 	}
+}
+
+// usedTools returns the tools that the subtasks of a flow can call.
+func usedTools(t Tool) (tools []Tool) {
+	if flow, ok := t.(FlowTool); ok {
+		_, tools = flow.Uses()
+	}
+	return tools
 }
 
 // tools returns the tools of the step. A valid step has at most one.

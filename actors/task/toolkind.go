@@ -73,6 +73,9 @@ func toolQueue(t Tool) (model, path string) {
 // toolTitle names the queue of a tool in messages.
 func toolTitle(model string) string {
 	name, target, _ := strings.Cut(model, ":")
+	if name == FlowKind {
+		return "steps with subtasks"
+	}
 	if k, _ := ToolKindOf(name); k.Title != nil {
 		return k.Title(target)
 	}

@@ -58,7 +58,7 @@ func (s *Split) parts(text string, at Part) (parts []string, way int, err error)
 		return nil, way, fault.New(fault.Conflict, "task.step", "map", "the data now has %d parts instead of %d", len(parts), at.Of).
 			WithRemedy("submit the task with a new id")
 	case at.Index >= len(parts):
-		return nil, way, fault.New(fault.Invalid, "task.step", "data_url", "is empty, but a map needs data")
+		return nil, way, errNoData
 	}
 	return parts, way, nil
 }
@@ -80,7 +80,7 @@ func alike(a, b []string) bool {
 func (s *Split) before(text string) ([]string, error) {
 	switch s.By {
 	case "bytes":
-		return s.bytes(text)
+		return s.bytes(text, PartsMax)
 	case "rows":
 		ends, err := rowEnds(text)
 		if err != nil || len(ends) == 0 {
@@ -94,9 +94,9 @@ func (s *Split) before(text string) ([]string, error) {
 		if !strings.HasSuffix(head, "\n") {
 			head += "\n"
 		}
-		return s.join(head, rows)
+		return s.join(head, rows, PartsMax)
 	}
-	return s.join("", slices.Collect(strings.Lines(text)))
+	return s.join("", slices.Collect(strings.Lines(text)), PartsMax)
 }
 
 // rowEnds finds where the rows of CSV or TSV end: a quoted field may have newlines in it.

@@ -82,8 +82,7 @@ func (s *Service) forget(ctx context.Context, id string, r *task.Record, marks [
 	if r.State.Final() && retention.Awaited(marks, whole, s.o.System.Router.ShardOf(taskactor.Key(whole)), r.EndedAt) {
 		return fault.New(fault.Conflict, "task.delete", id, "a sink has not written the result yet").WithRemedy("wait for the sink, which may be paused or failing, or delete the sink first: autoglm sink list")
 	}
-	_, err := s.o.System.Router.Ask(ctx, taskactor.Key(whole), &task.Forget{Ended: r.EndedAt})
-	return err
+	return taskactor.Delete(ctx, s.o.System.Router, whole, task.Forget{Ended: r.EndedAt})
 }
 
 // Events decodes the task's rows. One row is one fact, so a version is a row.

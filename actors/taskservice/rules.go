@@ -37,6 +37,9 @@ func (s *Service) mayBegin(ctx context.Context, spec *task.Spec, given bool, che
 	if batch.IsLine(spec.ID) {
 		return fault.New(fault.Invalid, "task.validate", "task_id", "has the form that is reserved for lines of batches").WithRemedy("use another id")
 	}
+	if task.IsSubtask(spec.ID) {
+		return task.InvalidField("task_id", "has the form that is reserved for subtasks").WithRemedy("use another id")
+	}
 	var err error
 	if spec.Deadline != nil && !spec.Deadline.After(s.o.Now()) {
 		err = fault.New(fault.Invalid, "task.validate", "deadline", "is %v, which is in the past", spec.Deadline.UTC().Format(time.RFC3339)).
@@ -82,6 +85,11 @@ func (s *Service) mayRun(ctx context.Context, spec *task.Spec, check *checker) e
 	}
 	if err := spec.MayRead(tenant.From(ctx)); err != nil {
 		return err
+	}
+	if spec.Report != nil && s.o.Report != nil {
+		if err := s.o.Report(ctx, spec.Report); err != nil {
+			return err
+		}
 	}
 	if s.o.Tool != nil {
 		for field, t := range spec.Tools() {

@@ -37,6 +37,9 @@ type Options struct {
 
 	// Tool refuses a step whose tool the cluster cannot run. field is the path of the tool.
 	Tool func(ctx context.Context, field string, t task.Tool) error
+
+	// Report refuses a report that the cluster cannot write.
+	Report func(ctx context.Context, r *task.Report) error
 }
 
 // Settings can change while a Service runs; see Service.Set.

@@ -31,7 +31,8 @@ type span struct {
 func (sp *span) rows(all []cluster.IndexRow) (rows []indexRow) {
 	for _, r := range all {
 		if id, ok := sp.parse(r.Key); ok {
-			rows = append(rows, indexRow{sort: r.Key, key: r.Key, id: id, skip: sp.skip != nil && sp.skip(id, r)})
+			skip := task.IsSubtask(tenant.Bare(id)) || sp.skip != nil && sp.skip(id, r)
+			rows = append(rows, indexRow{sort: r.Key, key: r.Key, id: id, skip: skip})
 		}
 	}
 	return rows

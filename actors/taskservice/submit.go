@@ -176,7 +176,9 @@ func (s *Service) create(ctx context.Context, all []entry) (existed bool, fresh,
 		switch {
 		case err == nil:
 			e.out.Version, e.out.State = 1, task.Pending
-			accepted[tenant.Of(e.id)]++
+			if e.m.Parent == nil {
+				accepted[tenant.Of(e.id)]++
+			}
 			fresh++
 			bytes += e.m.Spec.Bytes()
 		case fault.KindOf(err) == fault.Conflict:

@@ -19,7 +19,7 @@ func EngineName(kind string) string { return enginePrefix + kind }
 func IsEngine(name string) bool {
 	kind, ok := strings.CutPrefix(name, enginePrefix)
 	_, known := task.ToolKindOf(kind)
-	return ok && known
+	return ok && (known || kind == task.FlowKind)
 }
 
 // NewEngine returns the engine for the runner of a kind. The engine refuses output that the journal

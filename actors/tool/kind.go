@@ -14,6 +14,7 @@ type Kind struct {
 	task.ToolKind
 
 	// Open makes the runner when the node starts. It returns nil if this node runs no such steps.
+	// A kind that implements task.FlowTool has no Open, and calls flow.Register instead.
 	Open func(h *Host) (Runner, error)
 
 	// Slots returns the number of parallel calls on one node. It is called again when the settings

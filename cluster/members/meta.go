@@ -13,7 +13,7 @@ const metaMax = memberlist.MetaMaxSize // 512
 
 // metaFormat is written by this program, and grows with each key that is added. A newer one may add keys, which are
 // ignored here, but never change the meaning of one.
-const metaFormat = 3
+const metaFormat = 4
 
 // meta is a Member on the wire, without what memberlist itself carries. Keys are short, since
 // metaMax is, and differ without regard to case, as encoding/json matches them so.

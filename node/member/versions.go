@@ -25,7 +25,8 @@ const (
 	LevelBackups      = 15 // backups of all shards at one moment
 	LevelBudgets      = 16 // daily and monthly caps of quotas, and budgets of batches
 	LevelJobs         = 17 // table jobs: the answer cache, dependent questions, recipes
-	LevelCurrent      = LevelJobs
+	LevelFlows        = 18 // subtasks: reports, parallel maps and loops
+	LevelCurrent      = LevelFlows
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

@@ -177,8 +177,7 @@ func (s *Sweeper) tasks(ctx context.Context, p place, marks []Mark, floors map[p
 			if !ok {
 				return errSkipped
 			}
-			_, err := s.Router.Ask(ctx, taskactor.Key(id), &task.Forget{Ended: ended})
-			return err
+			return taskactor.Delete(ctx, s.Router, id, task.Forget{Ended: ended})
 		})
 		for i, v := range verdicts {
 			if v != gone && floor == nil {

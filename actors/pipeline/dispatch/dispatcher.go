@@ -179,7 +179,7 @@ func (b *Dispatcher) stop() {
 		s.works, s.tokens = nil, nil
 	}
 	for x := range b.out {
-		b.Quota.Return(x.hint.lane.Tenant, x.hint.lane.Priority, x.asked)
+		b.quotaOf(x.hint.lane.Queue).Return(x.hint.lane.Tenant, x.hint.lane.Priority, x.asked)
 		if !x.state.CompareAndSwap(claimOut, claimAbandoned) {
 			giveBack(x.works, reason)
 		}
@@ -207,7 +207,7 @@ func (b *Dispatcher) gone(m *Gone) {
 	}
 	for who, o := range b.hands[pid] {
 		b.turns.Spent(who.Tenant, float64(o.tokens), float64(o.tokens))
-		b.Quota.Return(who.Tenant, who.Priority, o.works)
+		b.quota(who.Flow).Return(who.Tenant, who.Priority, o.works)
 	}
 	delete(b.hands, pid)
 }
@@ -217,8 +217,8 @@ func (b *Dispatcher) unspent(works []*task.Work) {
 	for _, w := range works {
 		who := WhoseIs(w)
 		b.turns.Spent(who.Tenant, float64(w.Cost), 0)
-		b.Quota.Return(who.Tenant, who.Priority, 1)
-		b.Quota.Spend(who.Tenant, who.Priority, -w.Cost)
+		b.quota(who.Flow).Return(who.Tenant, who.Priority, 1)
+		b.quota(who.Flow).Spend(who.Tenant, who.Priority, -w.Cost)
 	}
 }
 
@@ -233,8 +233,8 @@ func (b *Dispatcher) spent(owed map[Whose]owing, ended []Spent) {
 			delete(owed, e.Whose)
 		}
 		b.turns.Spent(e.Tenant, float64(charged), float64(e.Used))
-		b.Quota.Return(e.Tenant, e.Priority, works)
-		b.Quota.Spend(e.Tenant, e.Priority, e.Used-e.Charged)
+		b.quota(e.Flow).Return(e.Tenant, e.Priority, works)
+		b.quota(e.Flow).Spend(e.Tenant, e.Priority, e.Used-e.Charged)
 	}
 }
 
@@ -245,12 +245,12 @@ func (b *Dispatcher) settle(m *claimed, works []*task.Work) (prompts []int) {
 	var got []int
 	prompts = make([]int, len(works))
 	l := m.hint.lane.Lane
-	b.Quota.Return(l.Tenant, l.Priority, m.asked)
+	b.quotaOf(l.Queue).Return(l.Tenant, l.Priority, m.asked)
 	for i, w := range works { // of an older program's queues, some may be another's
 		prompts[i], w.Cost = b.Estimate(w)
 		who := WhoseIs(w)
-		b.Quota.Take(who.Tenant, who.Priority, 1)
-		b.Quota.Spend(who.Tenant, who.Priority, w.Cost)
+		b.quota(who.Flow).Take(who.Tenant, who.Priority, 1)
+		b.quota(who.Flow).Spend(who.Tenant, who.Priority, w.Cost)
 		if who.Tenant == l.Tenant {
 			got = append(got, w.Cost)
 		} else {

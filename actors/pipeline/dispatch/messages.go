@@ -43,6 +43,7 @@ type (
 	Whose struct {
 		Tenant   string
 		Priority int
+		Flow     bool // The works are flows, to which no quota applies.
 	}
 	// Gone says that an inference actor stopped, or takes nothing more.
 	Gone struct {
@@ -101,4 +102,6 @@ func queueOf(w *task.Work) string {
 }
 
 // WhoseIs is who is charged for a work.
-func WhoseIs(w *task.Work) Whose { return Whose{tenant.Of(w.ID), w.Record.Spec.PriorityOr()} }
+func WhoseIs(w *task.Work) Whose {
+	return Whose{Tenant: tenant.Of(w.ID), Priority: w.Record.Spec.PriorityOr(), Flow: w.Record.Lane().IsFlow()}
+}

@@ -193,7 +193,7 @@ func (p *plant) bye(m *machine) {
 func (p *plant) pump(m *machine) {
 	var spent []Spent
 	if m.spent > 0 {
-		spent = []Spent{{Whose: Whose{"acme", 5}, Works: m.spent, Charged: 2 * m.spent, Used: 2 * m.spent}}
+		spent = []Spent{{Whose: Whose{Tenant: "acme", Priority: 5}, Works: m.spent, Charged: 2 * m.spent, Used: 2 * m.spent}}
 	}
 	g := m.received + uint64(max(machineSlots-len(m.works), 0))
 	switch {

@@ -78,6 +78,17 @@ func (unlimited) Take(string, int, int)          {}
 func (unlimited) Spend(string, int, int)         {}
 func (unlimited) Waits(string, int)              {}
 
+// quota returns the Quota that applies to a work. A flow only waits for its subtasks, which would
+// never start if the flow took their place in the quota.
+func (b *Dispatcher) quota(flow bool) Quota {
+	if flow {
+		return unlimited{}
+	}
+	return b.Quota
+}
+
+func (b *Dispatcher) quotaOf(queue string) Quota { return b.quota(task.SplitQueue(queue).IsFlow()) }
+
 // free is how many works the slot's engine has room for that nothing is asked for yet.
 func (s *slot) free() int { return int(int64(s.Granted-s.sent)) - s.coming - len(s.works) }
 
@@ -129,11 +140,11 @@ func (b *Dispatcher) claimOf(c actor.Context, s *slot, now time.Time, soon func(
 		if n <= 0 {
 			return 0
 		}
-		return b.affords(s, l.Tenant, l.Queue, b.Quota.Room(l.Tenant, l.Priority, n))
+		return b.affords(s, l.Tenant, l.Queue, b.quotaOf(l.Queue).Room(l.Tenant, l.Priority, n))
 	}
 	for _, g := range b.turns.Plan(now, free, room) {
 		n := b.affords(s, g.Lane.Tenant, g.Lane.Queue, g.N) // two lanes may share a quota
-		n = b.Quota.Reserve(g.Lane.Tenant, g.Lane.Priority, n)
+		n = b.quotaOf(g.Lane.Queue).Reserve(g.Lane.Tenant, g.Lane.Priority, n)
 		b.turns.Settle(g.Lane, g.N-n, g.Each, nil)
 		if g.N = n; n > 0 {
 			b.ask(c, s, g, due[g.Lane], now)
@@ -178,7 +189,7 @@ func (b *Dispatcher) waiting() {
 	for key, l := range b.lanes {
 		due := slices.ContainsFunc(l.hints, func(h *hint) bool { return !h.asked && !h.at.After(now) })
 		if due && slices.ContainsFunc(b.order, func(s *slot) bool { return s.serves(key.Queue) }) {
-			b.Quota.Waits(key.Tenant, key.Priority)
+			b.quotaOf(key.Queue).Waits(key.Tenant, key.Priority)
 		}
 	}
 }

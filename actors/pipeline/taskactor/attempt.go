@@ -1,6 +1,7 @@
 package taskactor
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,6 +18,10 @@ func (t *Task) lost(c *context, m *task.Lost, crashed bool) {
 	if t.expiredAfter(c, now, m.Err) {
 		return
 	}
+	if e, ok := errors.AsType[*task.FlowFailure](m.Err); ok {
+		c.Commit(task.Fact{Event: task.Refused, At: now, Attempt: r.Attempt, Error: &e.Failure})
+		return
+	}
 	if p, reason := r.RepairOf(m.Err); p != nil {
 		c.Commit(task.Fact{Event: task.AttemptFailed, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err),
 			Until: now, Repair: p, Reason: reason, Kept: len(p.Text), Keeps: true})
@@ -25,6 +30,11 @@ func (t *Task) lost(c *context, m *task.Lost, crashed bool) {
 	if fitsElsewhere(&r, m.Err) {
 		c.Commit(task.Fact{Event: task.Returned, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err),
 			Reason: "it is too long for engine " + engineOf(&r) + ": another engine may have a longer context", Keeps: true})
+		return
+	}
+	if fault.KindOf(m.Err) == fault.TooLarge && r.MayBecomeReport() && t.policy().runsFlows() {
+		c.Commit(task.Fact{Event: task.Returned, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err), AsReport: true,
+			Reason: "its data is too large for a prompt: a report about the table answers it instead", Keeps: true})
 		return
 	}
 	if free, bounded := costsNoTry(&r, m.Err); free {

@@ -21,6 +21,8 @@ func mayForget(r *task.Record, id string, m *task.Forget) error {
 		return no("wait until the callback is delivered or has used all its attempts", "its callback has not been delivered yet")
 	case r.Line != nil && m.Batch != r.Line.Batch:
 		return no("set retention.batches: the lines are deleted with their batch", "it is a line of a batch, whose files need it")
+	case r.Parent != nil && !m.ByParent:
+		return no("delete that task: its subtasks are deleted with it", "it is a subtask of %s", r.Parent.ID)
 	}
 	return nil
 }
@@ -30,6 +32,10 @@ func (t *Task) forget(c *context, m *task.Forget) {
 	r := c.State()
 	if err := mayForget(&r, c.ID(), m); err != nil {
 		c.Refuse(err)
+		return
+	}
+	if r.SubtaskCount > 0 && !m.NoSubtasks {
+		c.Reply(r.Subtasks())
 		return
 	}
 	c.Erase()
@@ -42,6 +48,9 @@ const countDeleted = countTasks + "deleted"
 
 // unindexed deletes the rows that a final task has.
 func unindexed(r *task.Record, id string) []persistence.Index {
+	if r.Parent != nil {
+		return nil
+	}
 	rows := append(index(id, task.Record{State: task.Running}, *r),
 		persistence.Index{Name: indexOf(IndexAll, id), Key: entity.NewestKey(r.CreatedAt, id)})
 	kept := rows[:0]

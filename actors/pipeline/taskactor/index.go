@@ -125,7 +125,8 @@ func index(id string, before, after task.Record) (rows []persistence.Index) {
 		return unindexed(&before, id)
 	}
 	rows = make([]persistence.Index, 0, 3) // the rows of the old state, the new state and the usage
-	if was == task.None {
+	listed := after.Parent == nil
+	if was == task.None && listed {
 		put(indexOf(IndexAll, id), entity.NewestKey(after.CreatedAt, id), nil)
 	}
 	if was == task.Pending {
@@ -142,7 +143,7 @@ func index(id string, before, after task.Record) (rows []persistence.Index) {
 	if is == task.Running {
 		put(IndexRunning, []byte(id), underWayOf(&after).value())
 	}
-	if is.Final() {
+	if is.Final() && listed {
 		put(indexOf(IndexEnded, id), timeKey(after.EndedAt, id), []byte{byte(is)})
 		if is != task.Completed {
 			put(indexOf(IndexTrouble, id), append(TroublePrefix(is), timeKey(after.EndedAt, id)...), nil)
@@ -247,12 +248,14 @@ func count(id string, before, after task.Record) (cs []persistence.Count) {
 			cs = append(cs, persistence.Count{Name: prefix + is.String(), Delta: 1})
 		}
 	}
-	move(countTasks)
-	if is == task.None {
-		cs = append(cs, persistence.Count{Name: countDeleted, Delta: 1})
-	}
-	if whose := tenant.Of(id); whose != tenant.Default {
-		move(countTenant + whose + "/")
+	if before.Parent == nil && after.Parent == nil { // A subtask counts only in its queue.
+		move(countTasks)
+		if is == task.None {
+			cs = append(cs, persistence.Count{Name: countDeleted, Delta: 1})
+		}
+		if whose := tenant.Of(id); whose != tenant.Default {
+			move(countTenant + whose + "/")
+		}
 	}
 	if was == task.Pending {
 		cs = append(cs, persistence.Count{Name: counterOf(&before, id), Delta: -1})

@@ -2,6 +2,7 @@ package taskactor
 
 import (
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
@@ -28,7 +29,15 @@ type Policy struct {
 	Budget      *Budget                        // of retries; nil: no end
 	Tracer      *trace.Tracer                  // records spans; nil: none
 	Log         *slog.Logger                   // gets failed attempts and ended tasks at level debug; nil: nobody does
+
+	Flows func() bool // tells whether all nodes can run flows; nil: none can
 }
+
+// flowTimeout decides how often the lease of a flow is renewed. A flow has no time limit: the
+// timeout of its task applies to each subtask.
+const flowTimeout = time.Minute
+
+func (p *Policy) runsFlows() bool { return p.Flows != nil && p.Flows() }
 
 // DefaultPolicy is a sane start; Jitter must be set.
 func DefaultPolicy(jitter func() float64) Policy {
@@ -38,6 +47,9 @@ func DefaultPolicy(jitter func() float64) Policy {
 
 // AttemptTimeout is how long an engine, or a tool, may take over the next attempt of r.
 func (p *Policy) AttemptTimeout(r *task.Record) time.Duration {
+	if r.Lane().IsFlow() {
+		return flowTimeout
+	}
 	if d := r.Timeout(); d > 0 {
 		return min(d, p.TimeoutMax)
 	}
@@ -47,6 +59,9 @@ func (p *Policy) AttemptTimeout(r *task.Record) time.Duration {
 // attemptLimit returns how long the next attempt of r may take if its lease is renewed, or 0 if its
 // timeout is fixed. A tool shows no progress, so its timeout is always fixed.
 func (p *Policy) attemptLimit(r *task.Record) time.Duration {
+	if r.Lane().IsFlow() {
+		return math.MaxInt64
+	}
 	if !p.Renewable || r.Timeout() > 0 || r.Lane().Endpoint == task.EndpointTool {
 		return 0
 	}

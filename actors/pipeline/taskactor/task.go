@@ -100,6 +100,7 @@ func (t *Task) none(c *context) {
 		at := clock(c)
 		c.Commit(task.Fact{Event: task.Submitted, At: at, Spec: m.Spec, Model: m.Model,
 			Trace: m.Trace, TraceState: m.TraceState, Baggage: m.Baggage, Line: m.Line,
+			Parent: m.Parent, Parallel: m.Spec.HasMap() && t.policy().runsFlows(),
 			Fair: true, Dated: m.Spec.CallbackURL != "", Kept: m.Spec.Bytes() + len(m.Baggage)})
 		if m.Outcome != nil {
 			end := m.Outcome.Fact()
@@ -178,7 +179,7 @@ func (t *Task) running(c *context) {
 		}
 		answer := m.Answer
 		answer.Reasoning = r.LimitReasoning(answer.Reasoning, e == task.Answered)
-		kept := len(answer.Text) + len(answer.Reasoning) + len(answer.Body)
+		kept := len(answer.Text) + len(answer.Reasoning) + len(answer.Body) + len(answer.Details)
 		c.Commit(task.Fact{Event: e, At: clock(c), Attempt: m.Attempt, Answer: &answer, Kept: kept, Keeps: e == task.StepDone})
 	case *task.Lost:
 		if m.Attempt != r.Attempt || m.Epoch != r.Epoch {
@@ -199,6 +200,15 @@ func (t *Task) running(c *context) {
 		}
 		c.RenewLease(uint64(r.Attempt), leaseOf(&r))
 		c.Reply(task.Renewed{Lease: leaseOf(&r)})
+	case *task.Progress:
+		if m.Attempt != r.Attempt || m.Epoch != r.Epoch {
+			t.late(c)
+			return
+		}
+		if r.Advances(&m.Stage) {
+			c.Commit(task.Fact{Event: task.Progressed, At: clock(c), Attempt: m.Attempt, Stage: &m.Stage})
+		}
+		c.Reply(task.Accepted{State: task.Running})
 	case *Claim:
 		c.Refuse(fault.New(fault.Conflict, "task.claim", c.ID(), "attempt %d is already running", r.Attempt))
 	case *task.Cancel:

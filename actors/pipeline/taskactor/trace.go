@@ -40,6 +40,9 @@ func ended(r *task.Record) (spans []trace.Past, whole *trace.Past) {
 	n := len(r.Attempts)
 	if r.State == task.Running {
 		claimed, since := r.Attempts[n-1].ClaimedAt, r.CreatedAt
+		if !claimed.Equal(r.UpdatedAt) { // The newest event is the progress of a flow.
+			return nil, nil
+		}
 		if n > 1 {
 			since = r.Attempts[n-2].EndedAt
 		}

@@ -14,6 +14,8 @@ var types = cluster.NewTypes().
 	Add("lost", (*task.Lost)(nil)).
 	Add("return", (*task.Return)(nil)).
 	Add("renew", (*task.Renew)(nil)).
+	Add("progress", (*task.Progress)(nil)).
+	Add("has_subtasks", task.HasSubtasks{}).
 	Add("renewed", task.Renewed{}).
 	Add("cancel", (*task.Cancel)(nil)).
 	Add("called", (*task.Called)(nil)).

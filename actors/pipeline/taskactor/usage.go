@@ -40,7 +40,7 @@ func appendUsageOf(entries []usage.Entry, before, after *task.Record) []usage.En
 		}
 		entries = append(entries, entry)
 	}
-	if !after.State.Final() {
+	if !after.State.Final() || after.Parent != nil { // A subtask counts only with its tokens.
 		return entries
 	}
 	if model := after.ResultModel(); len(entries) == 0 || entries[0].Model != model {

@@ -31,6 +31,7 @@ type Step struct {
 // Story is a task's facts, all of them from its first one on, as steps, with the record that they add up to. Pure.
 func Story(facts []task.Fact) (steps []Step, r task.Record, err error) {
 	var visible, claimed time.Time
+	var stage *task.Stage // the newest one
 	for _, f := range facts {
 		next, err := r.Apply(f)
 		if err != nil {
@@ -48,6 +49,13 @@ func Story(facts []task.Fact) (steps []Step, r task.Record, err error) {
 			if n := len(r.Attempts); n > 0 { // who had it: the event itself does not say
 				s.Node, s.Engine = r.Attempts[n-1].Node, r.Attempts[n-1].Engine
 			}
+		}
+		if f.Stage != nil {
+			s.Reason, s.Prompt, s.Output = next.Describe(f.Stage), f.Stage.Tokens.Prompt, f.Stage.Tokens.Output
+			if n := len(steps); stage != nil && steps[n-1].Event == task.Progressed && stage.First == f.Stage.First {
+				steps = steps[:n-1] // A stage has one entry, with its newest progress.
+			}
+			stage = f.Stage
 		}
 		if e := f.Error; e != nil { // of an answer that broke its form
 			s.Prompt, s.Output = e.PromptTokens, e.OutputTokens

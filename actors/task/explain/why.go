@@ -44,6 +44,7 @@ type Scene struct {
 	Nodes    []Node  // that gossip believes alive; nobody is asked about a task that waits for none
 	Ahead    Waiting // before it in its queue
 	Quota    Quota   // of its tenant
+	Subtask  *Why    // of an open subtask of a running flow, if one was found
 }
 
 // Quota is what the tenant of a task may have in the cluster, and has.
@@ -356,6 +357,8 @@ func (s *Scene) running() Why {
 	switch {
 	case i < 0:
 		return Why{Code: ForLease, Text: fmt.Sprintf("Attempt %d ran on node %s, which is down or was restarted. The task will be queued again; the attempt does not count.", r.Attempt, a.Node)}
+	case r.Lane().IsFlow():
+		return s.flow()
 	case !r.Lease.After(s.Now) && r.Timeout() == 0: // Renewals of a lease are not in the journal.
 		return Why{Code: ForAttempt, Text: where + ". It has no timeout, and continues while the engine makes progress."}
 	case !r.Lease.After(s.Now):
@@ -380,6 +383,18 @@ func (s *Scene) running() Why {
 		} else if e.Name == a.Engine && !e.Healthy {
 			w.Text += fmt.Sprintf(" That engine is down: %s.", dotless(e.Reason))
 		}
+	}
+	return w
+}
+
+// flow explains a running flow. If its subtasks wait, their reason is that of the task.
+func (s *Scene) flow() Why {
+	r, w := s.Record, Why{Code: ForAttempt, Text: "It prepares its subtasks."}
+	if n := len(r.Stages); n > 0 {
+		w.Text = "It waits for its subtasks. " + sentence(r.Describe(&r.Stages[n-1]))
+	}
+	if sub := s.Subtask; sub != nil {
+		w.Code, w.Text = sub.Code, w.Text+" One of them: "+sub.Text
 	}
 	return w
 }

@@ -38,6 +38,9 @@ type Task struct {
 	Callback   *Callback       `json:"callback,omitempty"`
 
 	RetriedAs string `json:"retried_as,omitempty" doc:"Id of the task that retries this failed one."`
+
+	Parent string       `json:"parent,omitempty" doc:"For a subtask: id of the task that submitted it."`
+	Stages []task.Stage `json:"stages,omitempty" doc:"Progress of the subtasks of a report, a map or a loop."`
 }
 
 // Attempt is one try to run a task or one of its steps.
@@ -72,7 +75,10 @@ func TaskOf(id string, r *task.Record) *Task {
 		p := task.Priority(r.Spec.PriorityOr())
 		t.Priority = &p
 	}
-	t.ID, t.TraceID = id, r.TraceID()
+	t.ID, t.TraceID, t.Stages = id, r.TraceID(), r.Stages
+	if r.Parent != nil {
+		t.Parent = r.Parent.ID
+	}
 	if r.State == task.Pending && !r.AtOnce && r.NotBefore.After(r.UpdatedAt) {
 		t.Waits = moment(r.NotBefore)
 	}

@@ -1,0 +1,72 @@
+package task
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/open-autoglm/autoglm/actors/tenant"
+	"github.com/open-autoglm/autoglm/persistence/fault"
+)
+
+// TablesMax is the number of tables of one report or one query.
+const TablesMax = 8
+
+// Table names a table that a report or a query reads. Without URL, FileID and BatchID, it is the
+// table at the data_url of the task.
+type Table struct {
+	Name    string `json:"name,omitempty" doc:"Name of the table in SQL. Default: data for the first table, then data2 and so on."`
+	URL     string `json:"url,omitempty" doc:"http(s) or file URL of the table."`
+	FileID  string `json:"file_id,omitempty" doc:"Id of an uploaded file."`
+	BatchID string `json:"batch_id,omitempty" doc:"Id of a table job. The table includes its answers."`
+	SHA256  string `json:"sha256,omitempty" doc:"The step fails if the table has another hash."`
+
+	Sheet     string `json:"sheet,omitempty" doc:"Sheet of a workbook."`
+	Encoding  string `json:"encoding,omitempty" doc:"Character set of a text file. Default: it is detected."`
+	HeaderRow int    `json:"header_row,omitempty" doc:"Row with the names of the columns, from 1. Default: it is guessed." minimum:"0"`
+	DateOrder string `json:"date_order,omitempty" doc:"Order in dates like 03/04/2025. Default: it is guessed." enum:"dmy,mdy"`
+}
+
+// TablesSize returns the bytes of all texts in tables.
+func TablesSize(tables []Table) (n int) {
+	for _, t := range tables {
+		n += len(t.Name) + len(t.URL) + len(t.FileID) + len(t.BatchID) + len(t.SHA256) + len(t.Sheet) + len(t.Encoding) + len(t.DateOrder)
+	}
+	return n
+}
+
+// ValidateTables checks a list of tables. field is its path, like report.tables.
+func ValidateTables(tables []Table, field string) error {
+	if len(tables) > TablesMax {
+		return InvalidField(field, "has %d entries, the limit is %d", len(tables), TablesMax)
+	}
+	for i := range tables {
+		if err := tables[i].validate(fmt.Sprintf("%s[%d]", field, i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *Table) validate(field string) error {
+	switch {
+	case t.URL != "" && t.FileID+t.BatchID != "" || t.FileID != "" && t.BatchID != "":
+		return InvalidField(field, "has more than one of url, file_id and batch_id: use only one of them")
+	case t.HeaderRow < 0:
+		return InvalidField(field+".header_row", "is %d: use 1 or more", t.HeaderRow)
+	case t.DateOrder != "" && t.DateOrder != "dmy" && t.DateOrder != "mdy":
+		return InvalidField(field+".date_order", "is %.20q: use dmy or mdy", t.DateOrder)
+	}
+	return checkURL(t.URL, field+".url", "http", "https", "file")
+}
+
+// IsData tells whether the table is the one at the data_url of its task.
+func (t *Table) IsData() bool { return t.URL == "" && t.FileID == "" && t.BatchID == "" }
+
+// MayReadURL refuses a file URL for every tenant except the operator's. field names the URL.
+func MayReadURL(url, field, tenantName string) error {
+	if scheme, _, _ := strings.Cut(url, ":"); tenantName == tenant.Default || !strings.EqualFold(scheme, "file") {
+		return nil
+	}
+	return fault.New(fault.Refused, "task.validate", field, "is a file on the node, which only the operator can use").
+		WithRemedy("use an http(s) URL")
+}
