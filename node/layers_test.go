@@ -22,6 +22,7 @@ var layers = [][]string{
 	{"actors/outbound/fetch", "actors/gate", "actors/file", "actors/admin/apikey", "actors/admin/audit", "actors/admin/session"},
 	{"actors/entity/resource/resourceactor"},
 	{"actors/sink", "actors/feed", "actors/schedule", "actors/quota", "actors/batch/columns", "actors/usage"},
+	{"actors/collection"},
 	{"actors/pipeline/taskactor"},
 	{"actors/pipeline/queue", "actors/pipeline/callback"},
 	{"actors/pipeline/dispatch"},
