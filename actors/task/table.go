@@ -1,8 +1,10 @@
 package task
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+	"unicode"
 
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -10,6 +12,8 @@ import (
 
 // TablesMax is the number of tables of one report or one query.
 const TablesMax = 8
+
+const tableNameMax = 200 // bytes
 
 // Table names a table that a report or a query reads. Without URL, FileID and BatchID, it is the
 // table at the data_url of the task.
@@ -39,18 +43,39 @@ func ValidateTables(tables []Table, field string) error {
 	if len(tables) > TablesMax {
 		return InvalidField(field, "has %d entries, the limit is %d", len(tables), TablesMax)
 	}
+	names := map[string]bool{}
 	for i := range tables {
-		if err := tables[i].validate(fmt.Sprintf("%s[%d]", field, i)); err != nil {
+		entry := fmt.Sprintf("%s[%d]", field, i)
+		if err := tables[i].validate(entry); err != nil {
 			return err
 		}
+		name := strings.ToLower(cmp.Or(tables[i].Name, DefaultTableName(i)))
+		if names[name] {
+			return InvalidField(entry+".name", "is %q, like that of an earlier table: give each table its own name", name)
+		}
+		names[name] = true
 	}
 	return nil
+}
+
+// DefaultTableName returns the name of a table without one. Positions count from 0.
+func DefaultTableName(position int) string {
+	if position == 0 {
+		return "data"
+	}
+	return fmt.Sprint("data", position+1)
 }
 
 func (t *Table) validate(field string) error {
 	switch {
 	case t.URL != "" && t.FileID+t.BatchID != "" || t.FileID != "" && t.BatchID != "":
 		return InvalidField(field, "has more than one of url, file_id and batch_id: use only one of them")
+	case len(t.Name) > tableNameMax || strings.ContainsFunc(t.Name, unicode.IsControl):
+		return InvalidField(field+".name", "is not valid: use up to %d bytes, without control characters", tableNameMax)
+	case strings.HasPrefix(strings.ToLower(t.Name), "sqlite_"):
+		return InvalidField(field+".name", "starts with sqlite_, which SQLite reserves: use another name")
+	case t.SHA256 != "" && (len(t.SHA256) != 64 || strings.Trim(t.SHA256, "0123456789abcdefABCDEF") != ""):
+		return InvalidField(field+".sha256", "is not valid: use 64 hexadecimal digits")
 	case t.HeaderRow < 0:
 		return InvalidField(field+".header_row", "is %d: use 1 or more", t.HeaderRow)
 	case t.DateOrder != "" && t.DateOrder != "dmy" && t.DateOrder != "mdy":
