@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -24,6 +25,7 @@ const about = "Open-AutoGLM is a durable task queue for LLM prompts. It stores e
 func (s *Server) routes(mux *http.ServeMux) error {
 	cfg := huma.DefaultConfig("Open-AutoGLM", s.version)
 	cfg.Info.Description = about
+	cfg.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
 	cfg.OpenAPIPath, cfg.DocsPath, cfg.SchemasPath = "", "", "" // served below, without a CDN
 	cfg.CreateHooks = nil                                       // no $schema in bodies
 	cfg.Formats = map[string]huma.Format{"application/json": strictJSON, "json": strictJSON}
@@ -305,4 +307,13 @@ func bothForms(reg huma.Registry) {
 			p.Items = &huma.Schema{OneOf: []*huma.Schema{{Type: "string"}, reg.Schema(typeOf(task.TaskStep{}), true, "")}}
 		}
 	}
+}
+
+// schemaName names a type in the OpenAPI document, where all packages share one set of names.
+func schemaName(t reflect.Type, hint string) string {
+	name := huma.DefaultSchemaNamer(t, hint)
+	if t == reflect.TypeFor[task.Table]() || t == reflect.TypeFor[task.Report]() || t == reflect.TypeFor[*task.Report]() {
+		return "Task" + name
+	}
+	return name
 }

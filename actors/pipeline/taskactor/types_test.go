@@ -39,6 +39,10 @@ func full(t testing.TB) task.Record {
 		Answers: []task.Answer{answer}, Lost: task.Tokens{Prompt: 3, Output: 4}, Error: failure, EndedAt: at, Repairs: 1, Repair: &task.Repair{Text: "<a>", Error: "e"}, Callback: task.CallbackWaiting, CallbackTries: 2, CallbackNext: at, CallbackReason: failure, Kept: 8, RetriedAs: "t2",
 		Attempts: []task.Attempt{{Number: 4, Step: 1, Node: "n", Engine: "e", ClaimedAt: at, Answer: &answer, EndedAt: at, Outcome: "answered", Error: failure}}}
 	r.LostCosts = task.Costs{{Nanos: 7, Currency: "USD"}}
+	r.Parent, r.Parallel, r.Overflow, r.SubtaskCount = &task.Parent{ID: "p", Since: at}, true, failure, 5
+	r.Stages = []task.Stage{{Question: 1, Title: "<t>", First: 2, Count: 3, Ended: 2, Failed: 1, Tokens: r.Lost, Costs: r.LostCosts}}
+	r.Answers[0].Details = json.RawMessage(`{"d":"<>"}`)
+	spec.Report = &task.Report{Tables: []task.Table{{URL: "http://t/<>"}}, By: "<b>"}
 	v := reflect.ValueOf(r)
 	for i := range v.NumField() {
 		require.False(t, v.Field(i).IsZero(), "set Record.%s here", v.Type().Field(i).Name)
@@ -87,6 +91,8 @@ func TestMessagesTravel(t *testing.T) {
 		task.Dropped{},
 		&task.Forget{Ended: r.EndedAt, Batch: "b"},
 		task.Forgotten{},
+		&task.Progress{Attempt: 1, Epoch: 2, Stage: r.Stages[0]},
+		r.Subtasks(),
 		r,
 		&task.Work{ID: "t", Attempt: 1, Epoch: 2, Lease: r.Lease, Left: time.Second, Timeout: time.Minute, Record: r},
 		nil, // of a Claim that met a deadline
@@ -157,7 +163,7 @@ func TestAllMessagesAreRegistered(t *testing.T) {
 	known := map[string]bool{}
 	for _, v := range []any{&task.Submit{}, &Claim{}, &task.Done{}, &task.Lost{}, &task.Return{}, &task.Cancel{},
 		&task.Called{}, &task.Forget{}, &task.TriedAgain{},
-		&task.Renew{}} {
+		&task.Renew{}, &task.Progress{}} {
 		_, _, err := types.Encode(v)
 		require.NoError(t, err)
 		known[reflect.TypeOf(v).Elem().Name()] = true
