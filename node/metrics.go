@@ -43,7 +43,7 @@ func newCollector(s *service) *collector {
 		coordinates: d("coordinator", "1 if this node is the coordinator of the cluster. The sum over all nodes is 1."),
 		term:        d("coordinator_term", "Raft term of the coordinator, as seen by this node. It grows with each election."),
 		epoch:       d("coordinator_epoch", "Epoch of the coordinator, as seen by this node. It grows with each change of the coordinator."),
-		up:          d("engine_up", "1 if the engine answers, 0 if it is down. The engines tools-http and tools-wasm run steps of tasks in the node itself.", "engine"),
+		up:          d("engine_up", "1 if the engine answers, 0 if it is down. Engines named tools-* run in the node itself.", "engine"),
 		circuit:     d("engine_circuit", "0: the engine gets tasks. 2: it gets none, because its requests kept failing. 1: it gets one task as a test.", "engine"),
 		refuses:     d("engine_refusing", "1 while the engine accepts no requests, because it is overloaded or its quota or credit is used up.", "engine"),
 	}

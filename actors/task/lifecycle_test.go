@@ -103,7 +103,7 @@ func TestEveryCell(t *testing.T) {
 			if !after.State.Final() {
 				require.Equal(t, CallbackNone, after.Callback)
 			}
-			if s == Running && e != CallbackSent {
+			if s == Running && e != Progressed {
 				require.Equal(t, e.String(), after.Attempts[len(after.Attempts)-1].Outcome)
 			}
 		}

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	resultsMax    = 64 << 20 // bytes of the results of one stage
+	specsMax      = 512 << 20 // bytes of the subtasks of one flow, which no quota refuses
+	resultsMax    = 64 << 20  // bytes of the results of one stage
 	progressEvery = time.Second
 	progressSteps = 100 // A stage journals its progress about so many times at most.
 	retryAfter    = 250 * time.Millisecond
@@ -26,6 +27,7 @@ type attempt struct {
 	call   *task.Call
 	next   int    // number of the next subtask
 	stages int    // so far
+	stored int    // bytes of the subtasks so far
 	model  string // as an engine named it in the newest answer
 }
 
@@ -108,6 +110,9 @@ func (r *stageRun) run(ctx context.Context) error {
 // start submits subtask i in the background. A goroutine sends its end to r.ended.
 func (r *stageRun) start(ctx context.Context, waiters *sync.WaitGroup, i int) error {
 	spec, err := r.Spec(i)
+	if err == nil {
+		err = r.count(spec)
+	}
 	if err != nil {
 		r.stopped = true
 		return err
@@ -127,6 +132,15 @@ func (r *stageRun) start(ctx context.Context, waiters *sync.WaitGroup, i int) er
 		case <-ctx.Done():
 		}
 	})
+	return nil
+}
+
+// count refuses a subtask above specsMax.
+func (a *attempt) count(s *task.Spec) error {
+	if a.stored += s.Bytes(); a.stored > specsMax {
+		return tool.Fault(fault.TooLarge, "", "the prompts of its subtasks have more than %d bytes", specsMax).
+			WithRemedy("use shorter prompts, or split the task")
+	}
 	return nil
 }
 

@@ -84,7 +84,7 @@ func (r *Runner) Do(ctx context.Context, q *engine.Request) (*engine.Response, e
 		return nil, err
 	}
 	if len(out.Details) > DetailsMax {
-		return nil, tool.Fault(fault.TooLarge, call.Kind, "the details of the answer have %d bytes, the limit is %d", len(out.Details), DetailsMax)
+		return nil, tool.Fault(fault.TooLarge, call.Kind, "the details of the answer exceed the limit of %d bytes", DetailsMax)
 	}
 	return &engine.Response{Text: out.Text, Details: out.Details, Warning: out.Warning, Model: a.model}, nil
 }

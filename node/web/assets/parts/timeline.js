@@ -25,7 +25,7 @@ export function spans(steps, now, running) {
     if (s.event === 'claimed') {
       if (at > free) out.push({ name: 'Waiting', state: 'pending', from: free, to: at, note: '' });
       claim = s;
-    } else if (claim && s.took_seconds !== undefined) {
+    } else if (claim && s.took_seconds !== undefined && s.event !== 'progressed') {
       out.push({ name: `Attempt ${s.attempt ?? claim.attempt}, ${claim.node}/${claim.engine}`, state: s.error ? 'failed' : 'running', from: Date.parse(claim.at), to: at, note: s.error?.message ?? '' });
       claim = undefined;
       free = at;
