@@ -5,20 +5,22 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/actors/task"
-	"github.com/open-autoglm/autoglm/node/api/client"
+	"github.com/open-autoglm/autoglm/node/api/wire"
 )
 
-// TestAMapSurvivesAKilledNode kills a node while its engine holds 16 of 1,000 parts.
+// TestAMapSurvivesAKilledNode kills the node that runs a map, while the engine holds as many of the
+// 1,000 parts as the three nodes have slots.
 func TestAMapSurvivesAKilledNode(t *testing.T) {
-	const parts, answered, slots = 1000, 400, 16
+	skipDeployRun(t)
+	const parts, answered, slots = 1000, 400, 4
 	e := &countingEngine{asked: map[string]int{}, keys: map[string]string{}, left: answered, full: make(chan struct{})}
 	engine := httptest.NewServer(e)
 	t.Cleanup(func() { engine.CloseClientConnections(); engine.Close() })
@@ -32,34 +34,29 @@ func TestAMapSurvivesAKilledNode(t *testing.T) {
 	require.NoError(t, os.WriteFile(lines, []byte(data.String()), 0o600))
 	settings := fmt.Sprintf("source: {allowed_dirs: [%q]}\nengines: [{url: %q, concurrency: %d}]\n", dir, engine.URL+"/v1", slots)
 	require.NoError(t, os.WriteFile(config, []byte(settings), 0o600))
-	log, err := os.Create(filepath.Join(dir, "node.log"))
-	require.NoError(t, err)
-	defer log.Close()
-	listen := ownPort(t)
-	v := &victim{t: t, bin: built(t, "autoglm"), dir: dir, url: "http://" + listen, log: log,
-		args: []string{"serve", "--config", config, "--data-dir", filepath.Join(t.TempDir(), "data"), "--http", listen}}
-	v.start()
-	t.Cleanup(func() { _ = v.cmd.Process.Kill(); _ = v.cmd.Wait() })
-	c, err := client.New(v.url, client.WithRetry(time.Minute))
-	require.NoError(t, err)
-	_, err = c.Submit(t.Context(), &task.Spec{ID: "map", DataURL: "file://" + lines, Steps: task.Steps{{
+	nodes := threeNodes(t, t.TempDir(), "--config", config)
+	_, err := nodes[0].client(t).Submit(t.Context(), &task.Spec{ID: "map", DataURL: "file://" + lines, Steps: task.Steps{{
 		Map:    &task.Map{Over: "data", Split: task.Split{By: "lines", Size: 1}, Prompt: "{{ trim .part }}"},
 		Reduce: &task.Reduce{Prompt: `{{ join .parts "" }}`}}}})
 	require.NoError(t, err)
-	require.EventuallyWithT(t, func(collect *assert.CollectT) { // All answers so far are durable then.
-		got, err := c.Get(t.Context(), "map")
-		require.NoError(collect, err)
-		require.NotEmpty(collect, got.Stages)
-		require.GreaterOrEqual(collect, got.Stages[0].Ended, answered-parts/100)
-	}, 2*time.Minute, 20*time.Millisecond)
-	v.kill()
+
+	var got *wire.Task
+	nodes[0].await(t, "the first answers are journaled", func() bool { // Progress is journaled in steps of 1 %.
+		got, err = nodes[0].client(t).Get(t.Context(), "map")
+		return err == nil && len(got.Stages) > 0 && got.Stages[0].Ended >= answered-parts/100
+	})
+	at := slices.IndexFunc(nodes, func(d *deployed) bool { return d.name == got.Attempts[len(got.Attempts)-1].Node })
+	require.NoError(t, nodes[at].cmd.Process.Kill())
 	e.mu.Lock()
 	e.left = 1 << 30
 	e.mu.Unlock()
-	v.start()
+	engine.CloseClientConnections() // This ends the requests that the engine holds for the other nodes.
 
-	got, err := c.Wait(t.Context(), "map", 2*time.Minute)
-	require.NoError(t, err)
+	alive := nodes[(at+1)%len(nodes)]
+	alive.await(t, "the map has ended", func() bool {
+		got, err = alive.client(t).Wait(t.Context(), "map", time.Minute)
+		return err == nil && got.State.Final()
+	})
 	require.Equal(t, "("+want.String()+")", got.Answer, "%+v", got.Error)
 	require.Equal(t, parts+1, got.Usage.PromptTokens)
 	e.mu.Lock()
@@ -70,5 +67,5 @@ func TestAMapSurvivesAKilledNode(t *testing.T) {
 		repeated += times - 1
 	}
 	t.Logf("%d of %d parts were asked twice", repeated, parts)
-	require.LessOrEqual(t, repeated, slots+parts/100)
+	require.Less(t, repeated, answered/4, "only the parts at the engines are repeated, also those during the failover")
 }

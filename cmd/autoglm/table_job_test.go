@@ -129,10 +129,8 @@ func TestChainedColumnsAskEachQuestionOnce(t *testing.T) {
 	require.LessOrEqual(t, 1000*changed, 11*first)
 }
 
-func TestATableSurvivesAKilledNodeAndClient(t *testing.T) {
-	skipDeployRun(t)
-	const rows, beforeKill, slots = 1000, 400, 3 * 16
-	dir, e := t.TempDir(), newPlacesEngine(t, beforeKill)
+// threeNodes starts the nodes a, b and c as processes, and waits until each shard has three replicas.
+func threeNodes(t *testing.T, dir string, args ...string) []*deployed {
 	keys := filepath.Join(dir, "pki")
 	require.NoError(t, exec.Command(built(t, "autoglm"), "init", "--dir", keys, "--nodes", "a,b,c").Run())
 	key, err := os.ReadFile(pki.AdminKeyFile(keys))
@@ -144,16 +142,25 @@ func TestATableSurvivesAKilledNodeAndClient(t *testing.T) {
 		d := &deployed{name: name, url: "http://" + addrOf(addrs, i, api), log: filepath.Join(dir, name+".log"),
 			key: strings.TrimSpace(string(key))}
 		d.args = []string{"serve", "--identity", filepath.Join(keys, "nodes", name), "--data-dir", filepath.Join(dir, name),
-			"--engine", e.url, "--shards", "4", "--http", addrOf(addrs, i, api), "--cluster-listen", addrOf(addrs, i, gossip),
+			"--shards", "4", "--http", addrOf(addrs, i, api), "--cluster-listen", addrOf(addrs, i, gossip),
 			"--advertise", addrs[i], "--join", join, "--bootstrap-expect", "3"}
+		d.args = append(d.args, args...)
 		d.start(t)
 		nodes = append(nodes, d)
 	}
 	for _, d := range nodes {
 		d.ready(t)
 	}
+	nodes[1].await(t, "three replicas", func() bool { return nodes[1].threefold(t) })
+	return nodes
+}
+
+func TestATableSurvivesAKilledNodeAndClient(t *testing.T) {
+	skipDeployRun(t)
+	const rows, beforeKill, slots = 1000, 400, 3 * 16
+	dir, e := t.TempDir(), newPlacesEngine(t, beforeKill)
+	nodes := threeNodes(t, dir, "--engine", e.url)
 	killed, alive := nodes[0], nodes[1]
-	alive.await(t, "three replicas", func() bool { return alive.threefold(t) })
 
 	table, want := places(rows, func(row int) int { return row })
 	in := filepath.Join(dir, "in.csv")
@@ -169,6 +176,7 @@ func TestATableSurvivesAKilledNodeAndClient(t *testing.T) {
 	require.NoError(t, first.Start())
 	c := alive.client(t)
 	var batches []client.Batch
+	var err error
 	alive.await(t, "the first answers are stored", func() bool {
 		batches, _, err = c.Batches(t.Context(), "", 10)
 		return err == nil && len(batches) == 1 && batches[0].Counts.Completed-batches[0].Job.Supplied >= beforeKill
