@@ -32,6 +32,9 @@ type (
 	Size           = config.Size
 	Secret         = config.Secret
 	Setting        = config.Setting
+
+	MCPServers      = config.MCPServers
+	MCPServerConfig = config.MCPServerConfig
 )
 
 // Values of settings.

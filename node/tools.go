@@ -18,6 +18,7 @@ import (
 
 	// The kinds of tools, one line for each. See package tool.
 	_ "github.com/open-autoglm/autoglm/actors/tool/httptool" // http
+	_ "github.com/open-autoglm/autoglm/actors/tool/mcptool"  // mcp
 	_ "github.com/open-autoglm/autoglm/actors/tool/wasmtool" // wasm
 )
 
@@ -41,7 +42,8 @@ func (n *Node) configureTools(c *config.ToolsConfig) error {
 		return err
 	}
 	n.toolHost.Configure(tool.Settings{Egress: egress.Policy{AllowPrivate: c.AllowPrivate, Allow: nets},
-		HTTPConcurrency: c.HTTPConcurrency, WasmDir: c.WasmDir, WasmConcurrency: c.WasmConcurrency, WasmMemoryMax: c.MemoryMaxMiB()})
+		HTTPConcurrency: c.HTTPConcurrency, WasmDir: c.WasmDir, WasmConcurrency: c.WasmConcurrency, WasmMemoryMax: c.MemoryMaxMiB(),
+		MCPServers: c.MCPServers.Resolved(), Log: n.log})
 	return nil
 }
 

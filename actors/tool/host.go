@@ -2,6 +2,7 @@ package tool
 
 import (
 	"context"
+	"log/slog"
 	"reflect"
 	"sync/atomic"
 
@@ -17,6 +18,9 @@ type Settings struct {
 	WasmDir         string
 	WasmConcurrency int
 	WasmMemoryMax   int // MiB for one call
+
+	MCPServers map[string]MCPServer // by name; they do not change while the node runs
+	Log        *slog.Logger         // nil: the default logger
 }
 
 // Host gives tools access to their node. The node calls Configure before any other method.

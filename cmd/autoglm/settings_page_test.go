@@ -42,7 +42,7 @@ variable or a flag, commas separate the items of a list. [Model downloads](model
 // TestSettingsPage checks that docs/settings.md matches the settings. With -rewrite it writes the
 // page.
 func TestSettingsPage(t *testing.T) {
-	want := strings.ReplaceAll(settingsIntro, "''", "`") + nodeSettingTables(t) + engineKeyTable(t)
+	want := strings.ReplaceAll(settingsIntro, "''", "`") + nodeSettingTables(t) + engineKeyTable(t) + mcpKeyTable(t)
 	if *rewrite {
 		require.NoError(t, os.WriteFile(settingsPageFile, []byte(want), 0o600))
 	}
@@ -88,10 +88,20 @@ func nodeSettingTables(t *testing.T) string {
 
 // engineKeyTable returns the table of the keys that an entry of the setting engines can have.
 func engineKeyTable(t *testing.T) string {
+	return "\n## Keys of an engine\n\nEach entry of `engines` can have these keys. " +
+		"[Engines](engines.md#configuration) has examples and flags.\n\n" + keyTable(t, node.EngineConfig{})
+}
+
+// mcpKeyTable returns the table of the keys that a server in tools.mcp_servers can have.
+func mcpKeyTable(t *testing.T) string {
+	return "\n## Keys of an MCP server\n\nEach server in `tools.mcp_servers` can have these keys. " +
+		"[Steps](steps.md#mcp) has an example.\n\n" + keyTable(t, node.MCPServerConfig{})
+}
+
+func keyTable(t *testing.T, entry any) string {
 	var b strings.Builder
-	b.WriteString("\n## Keys of an engine\n\nEach entry of `engines` can have these keys. " +
-		"[Engines](engines.md#configuration) has examples and flags.\n\n| key | type | meaning |\n|---|---|---|\n")
-	eachKey("", reflect.ValueOf(node.EngineConfig{}), func(key, doc string, v reflect.Value) {
+	b.WriteString("| key | type | meaning |\n|---|---|---|\n")
+	eachKey("", reflect.ValueOf(entry), func(key, doc string, v reflect.Value) {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", key, settingType(t, v.Type()), settingText(t, key, doc))
 	})
 	return b.String()
@@ -127,6 +137,8 @@ func settingType(t *testing.T, typ reflect.Type) string {
 		return "secret"
 	case typ == reflect.TypeFor[[]node.EngineConfig]():
 		return "list of [engines](#keys-of-an-engine)"
+	case typ == reflect.TypeFor[node.MCPServers]():
+		return "mapping of names to [servers](#keys-of-an-mcp-server)"
 	case kind == reflect.Pointer:
 		return settingType(t, typ.Elem())
 	case kind == reflect.String:

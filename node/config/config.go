@@ -250,6 +250,8 @@ type ToolsConfig struct {
 	WasmDir         string   `koanf:"wasm_dir" doc:"Folder with the WASM modules for task steps, as NAME.wasm. It is read every minute. Empty: no modules."`
 	WasmMemoryMax   Size     `koanf:"wasm_memory_max" doc:"Maximum memory for one call of a WASM module, even if memory_mb of the step is higher. 64MiB to 1GiB; use the same value on all nodes." dynamic:"true"`
 	WasmConcurrency int      `koanf:"wasm_concurrency" doc:"Parallel calls of WASM modules on this node. Each uses one processor and up to the memory of its step. 0: one for each processor." dynamic:"true"`
+
+	MCPServers MCPServers `koanf:"mcp_servers" doc:"MCP servers that task steps may call, by name. Only their names are ever shown."`
 }
 
 // CallbackConfig says how callbacks are signed, sent and repeated.

@@ -103,6 +103,7 @@ func loadFile(k *koanf.Koanf, path string) error {
 		return bad("cannot be read: %s", parse.YAMLWords(err))
 	}
 	dropEmpty("", all)
+	keepMCPServersWhole(all)
 	return k.Load(settings(all), nil)
 }
 
@@ -164,6 +165,7 @@ func unmarshal(k *koanf.Koanf, c *Config) error {
 		Result: c, WeaklyTypedInput: true, ErrorUnused: true,
 		DecodeHook: mapstructure.ComposeDecodeHookFunc(
 			decodeEngine,
+			decodeMCPServers,
 			decodeParams,
 			decodeValue,
 			splitList,

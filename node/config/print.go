@@ -99,6 +99,8 @@ func yamlOf(v reflect.Value, indent string) (text string, hidden bool) {
 	switch x := v.Interface().(type) {
 	case Secret:
 		return `""`, x != ""
+	case MCPServers:
+		return "{}", len(x) > 0
 	case time.Duration:
 		return x.String(), false
 	case encoding.TextMarshaler:

@@ -225,6 +225,7 @@ func (c *Config) checkTools(w *wrong) {
 	w.when(t.WasmDir != "" && !filepath.IsAbs(t.WasmDir), "tools.wasm_dir", fmt.Sprintf("%q", t.WasmDir), "use an absolute path")
 	_, err := ParseNets("tools.allowed_nets", t.AllowedNets)
 	w.add(err)
+	t.MCPServers.check(w)
 }
 
 func (c *Config) checkCallback(w *wrong) {

@@ -36,7 +36,7 @@ func plainly(msg string) string {
 		var all []string
 		for key := range strings.SplitSeq(m[2], ", ") {
 			text := m[1] + "." + key + ": is not a setting"
-			if near := nearestField(key); near != "" {
+			if near := nearestField(m[1], key); near != "" {
 				text += " (did you mean " + near + ")"
 			}
 			all = append(all, text)
@@ -45,8 +45,9 @@ func plainly(msg string) string {
 	})
 }
 
-// nearestField names the key within an engine that begins so, or whose spelling is nearest; nothing when none is near.
-func nearestField(key string) string {
+// nearestField returns the key of an engine or MCP server that begins with key, or whose spelling
+// is nearest. It returns "" if none is near. entry is the path of the engine or server.
+func nearestField(entry, key string) string {
 	var names []string
 	var walk func(t reflect.Type)
 	walk = func(t reflect.Type) {
@@ -63,7 +64,11 @@ func nearestField(key string) string {
 			}
 		}
 	}
-	walk(reflect.TypeFor[EngineConfig]())
+	if strings.HasPrefix(entry, mcpServersKey) {
+		walk(reflect.TypeFor[MCPServerConfig]())
+	} else {
+		walk(reflect.TypeFor[EngineConfig]())
+	}
 	if i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, key) }); i >= 0 {
 		return names[i]
 	}

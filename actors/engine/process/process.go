@@ -42,6 +42,9 @@ type start struct {
 	name      string // of its cgroup, where the plan has one
 	root      string // below which that is
 	plan      plan
+
+	isolated      bool     // env is its complete environment
+	stdin, stdout *os.File // both or none; with them, out gets only its standard error
 }
 
 // startProcess must be called on a locked thread that outlives the process, and that runs nothing else: it takes the child's niceness. Whatever the
@@ -104,7 +107,13 @@ func startProcess(s start) (p *process, err error) {
 func (s *start) command(group *childGroup) (cmd *exec.Cmd, stdin io.Closer, err error) {
 	cmd = exec.Command(s.binary, s.args...)
 	cmd.Env = append(childEnv(os.Environ(), s.pass), s.env...)
+	if s.isolated {
+		cmd.Env = append([]string{}, s.env...) // With nil, it would inherit all variables.
+	}
 	cmd.Stdout, cmd.Stderr = s.out, s.out
+	if s.stdin != nil {
+		cmd.Stdin, cmd.Stdout = s.stdin, s.stdout
+	}
 	cmd.SysProcAttr = processAttr(group)
 	cmd.WaitDelay = pipeWait
 	if s.pipe {
