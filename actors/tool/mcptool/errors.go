@@ -28,8 +28,8 @@ var (
 	errRedirect = errors.New("the MCP server redirects to another host, with another method, or too often")
 )
 
-// fault returns an error with no secrets in the values of args. It wraps no error, because the text
-// of that error would still have the secrets.
+// fault returns an error with no secrets in the values of args. It wraps none of them, because a
+// wrapped error would still have the secrets.
 func (s *server) fault(kind fault.Kind, format string, args ...any) *fault.Error {
 	values := slices.Clone(args)
 	for i, value := range values {
@@ -41,7 +41,8 @@ func (s *server) fault(kind fault.Kind, format string, args ...any) *fault.Error
 	if len(text) > errorTextMax {
 		text = text[:errorTextMax] + "…"
 	}
-	return tool.Fault(kind, s.name, "%s", strings.ToValidUTF8(text, ""))
+	// With a cause, the key is shown as a subject ("orders: …") instead of as an invalid field.
+	return tool.Fault(kind, s.name, "%w", errors.New(strings.ToValidUTF8(text, "")))
 }
 
 // classify gives the error of a request the kind that decides about a retry. response is the last

@@ -99,7 +99,7 @@ func (s *server) call(ctx context.Context, step *Step, key string) (string, erro
 		arguments = json.RawMessage("{}")
 	}
 	if !startsWith(arguments, "{") || !json.Valid(arguments) {
-		return "", tool.Fault(fault.Invalid, s.name, "the arguments from the template are not a JSON object").
+		return "", s.fault(fault.Invalid, "the arguments from the template are not a JSON object").
 			WithRemedy("write arguments as an object, or use json for inserted values")
 	}
 	result, err := request(ctx, s, func(ctx context.Context, c *mcp.ClientSession) (*mcp.CallToolResult, error) {
