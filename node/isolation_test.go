@@ -32,7 +32,7 @@ const confidential = "confidential"
 // seedTenant create what its routes can show of a tenant.
 var routeGroups = strings.Fields(`admin answers audit batches callback-secret chat cluster completions config dead discovery embeddings
 	engines files find healthz keys metrics models quotas readyz recipes responses results schedules session sinks sources stats status
-	tasks uploads usage whoami`)
+	tasks uploads usage whoami collections`)
 
 // probe is one request for something of the tenant acmecorp.
 type probe struct{ route, method, target, body, accept string }

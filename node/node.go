@@ -30,6 +30,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/admin/settings"
 	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/batch/recipe"
+	"github.com/open-autoglm/autoglm/actors/collection/collectionactor"
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/engine/process"
 	"github.com/open-autoglm/autoglm/actors/feed/feedactor"
@@ -106,6 +107,8 @@ type Node struct {
 	root      apikey.Root
 	addr      atomic.Pointer[string]
 	waits     atomic.Pointer[func() string] // what Start is at
+
+	collections *collectionactor.Store
 
 	services []background // in the order in which they start; Stop ends them in reverse, and then
 	stops    []func()     // ends what Start has made beside them, the newest first
@@ -317,15 +320,16 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.openSinks()
 	n.openFeeds()
 	n.openSchedules()
+	n.openCollections(id)
 	n.openRetention()
 	if err := n.openBackups(); err != nil {
 		return err
 	}
 	n.openRevisions(saved)
-	n.toolHost.Provide(n.svc, n.files, n.batches, n.fetcher, n.sys)
-	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.sweeper, n.backups, n.sys.Usage}
+	n.toolHost.Provide(n.svc, n.collections, n.files, n.batches, n.fetcher, n.sys)
+	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.collections, n.sweeper, n.backups, n.sys.Usage}
 	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind(),
-		backup.Kind(), n.recipes.Kind()); err != nil {
+		backup.Kind(), n.recipes.Kind(), n.collections.Kind()); err != nil {
 		return err
 	}
 	n.applying.Lock()
@@ -429,7 +433,7 @@ func (n *Node) open() error {
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
 		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files},
 			Batches: tenantBatches{n.batches}, Capped: n.svc.ownHold, Recipe: n.recipes.Table}),
-		api.WithRecipes(n.recipes),
+		api.WithRecipes(n.recipes), api.WithCollections(n.collections),
 		api.WithNodes(n.nodes), api.WithBackups(n.backups),
 		api.WithUsage(api.Usage{Report: n.sys.Usage.Report, Now: n.now}),
 		api.WithQuotas(tenantQuotas{quotaactor.New(n.sys.Router), n.svc}),

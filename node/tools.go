@@ -17,9 +17,10 @@ import (
 	"github.com/open-autoglm/autoglm/node/member"
 
 	// The kinds of tools, one line for each. See package tool.
-	_ "github.com/open-autoglm/autoglm/actors/tool/httptool" // http
-	_ "github.com/open-autoglm/autoglm/actors/tool/mcptool"  // mcp
-	_ "github.com/open-autoglm/autoglm/actors/tool/wasmtool" // wasm
+	_ "github.com/open-autoglm/autoglm/actors/tool/httptool"   // http
+	_ "github.com/open-autoglm/autoglm/actors/tool/mcptool"    // mcp
+	_ "github.com/open-autoglm/autoglm/actors/tool/searchtool" // search
+	_ "github.com/open-autoglm/autoglm/actors/tool/wasmtool"   // wasm
 )
 
 const (

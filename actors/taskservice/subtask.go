@@ -34,3 +34,8 @@ func (s *Service) Progress(ctx context.Context, id string, m *task.Progress) err
 	}
 	return err
 }
+
+// DeleteSubtask deletes a subtask in any state. It is no error if the subtask does not exist.
+func (s *Service) DeleteSubtask(ctx context.Context, id string) error {
+	return taskactor.DeleteSubtask(ctx, s.o.System.Router, tenant.Own(ctx, id))
+}

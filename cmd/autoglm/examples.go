@@ -232,6 +232,21 @@ autoglm quota list`,
 	"restore": `
 autoglm restore /backups/monday --data-dir restored
 autoglm restore 's3://my-bucket/autoglm/20270104T000002Z-k3x7qa?region=eu-central-1' --data-dir restored`,
+	"collection": `
+autoglm collection add handbook docs/ policies.pdf
+autoglm collection search handbook 'How many days of leave do I have?'`,
+	"collection add": `
+autoglm collection add handbook docs/ policies.pdf
+autoglm collection add tickets tickets.xlsx --text-column Description --title-column Subject`,
+	"collection delete": `
+autoglm collection delete handbook`,
+	"collection list": `
+autoglm collection list
+autoglm collection list handbook`,
+	"collection remove": `
+autoglm collection remove handbook policies.pdf docs/old`,
+	"collection search": `
+autoglm collection search handbook 'How many days of leave do I have?' --limit 3 -o json`,
 	"recipe": `
 autoglm recipe save clean clean.yaml
 autoglm recipe list`,

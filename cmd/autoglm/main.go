@@ -73,7 +73,7 @@ func newRoot(app *cli.App) *cobra.Command {
 	}
 	group("tasks", newTable(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app),
 		newTask(app), newDead(app), newResults(app), newExport(app), newBatch(app), newRecipe(app), newSchedule(app),
-		newSink(app), newSource(app))
+		newCollection(app), newSink(app), newSource(app))
 	group("node", newServe(app), newInit(app), newDev(app), newStatus(app), newDoctor(app), newConfig(app), newModel(app), newActor(app),
 		newCluster(app), newAPIKeys(app), newQuota(app), newUsage(app), newAudit(app), newCallbackSecret(app),
 		newBackup(app), newBackups(app), newRestore(app), newEncryptionKey(app))

@@ -47,6 +47,9 @@ var readRoutes = map[string]readRoute{
 	"DELETE /v1/answers":           {own: true},
 	"GET /v1/files/{id}/content":   {keep: downloadBytes},
 
+	"GET /v1/collections":              {},
+	"GET /v1/collections/{name}/files": {},
+
 	"GET /v1/files":     {},
 	"GET /v1/batches":   {},
 	"GET /v1/schedules": {},

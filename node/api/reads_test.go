@@ -18,6 +18,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/admin/audit"
+	"github.com/open-autoglm/autoglm/actors/collection/collectionactor"
 	"github.com/open-autoglm/autoglm/actors/entity/resource/resourceactor"
 	"github.com/open-autoglm/autoglm/actors/sink"
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -126,6 +127,7 @@ func TestReadRoutesExist(t *testing.T) {
 	keys := api.WithAccess(api.Access{Keys: &apikey.Keys{}, Audit: &audit.Log{}})
 	s, err := api.New(apitest.New(), keys, api.WithSinks(busySinks{}), api.WithSources(struct{ api.Sources }{}),
 		api.WithSchedules(struct{ api.Schedules }{}), api.WithRecipes(struct{ api.Recipes }{}),
+		api.WithCollections(&collectionactor.Store{}),
 		api.WithUsage(api.Usage{Report: func(context.Context, usage.Query) ([]usage.Row, error) { return nil, nil }}),
 		api.WithOpenAI(openai.Deps{Files: struct{ openai.Files }{}, Batches: struct{ openai.Batches }{}}))
 	require.NoError(t, err)

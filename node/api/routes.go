@@ -31,7 +31,7 @@ func (s *Server) routes(mux *http.ServeMux) error {
 	cfg.Formats = map[string]huma.Format{"application/json": strictJSON, "json": strictJSON}
 	cfg.Tags = []*huma.Tag{{Name: "tasks"}, {Name: "dead"}, {Name: "schedules"}, {Name: "recipes"}, {Name: "results"},
 		{Name: "sinks"}, {Name: "sources"}, {Name: "openai"}, {Name: "node"}, {Name: "engines"},
-		{Name: "config"}, {Name: "cluster"}, {Name: "access"}}
+		{Name: "collections"}, {Name: "config"}, {Name: "cluster"}, {Name: "access"}}
 	api := humago.New(mux, cfg)
 	api.OpenAPI().Servers = nil
 
@@ -86,6 +86,9 @@ func (s *Server) routes(mux *http.ServeMux) error {
 	}
 	if s.recipes != nil {
 		s.recipeRoutes(mux, api)
+	}
+	if s.collections != nil {
+		s.collectionRoutes(mux, api)
 	}
 	if s.quotas != nil {
 		s.quotaRoutes(api)

@@ -14,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/open-autoglm/autoglm/actors/collection/collectionactor"
 	"github.com/open-autoglm/autoglm/actors/gate"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster/members"
@@ -52,6 +53,8 @@ type Server struct {
 	backups   Backups   // may be nil
 	nodes     func() []members.Member
 	refusal   *connect.ErrorWriter
+
+	collections *collectionactor.Store // may be nil
 
 	handler  http.Handler
 	calls    atomic.Pointer[http.Handler] // ActorService; see boundActors

@@ -26,7 +26,8 @@ const (
 	LevelBudgets      = 16 // daily and monthly caps of quotas, and budgets of batches
 	LevelJobs         = 17 // table jobs: the answer cache, dependent questions, recipes
 	LevelFlows        = 18 // subtasks: reports, parallel maps and loops
-	LevelCurrent      = LevelFlows
+	LevelCollections  = 19 // collections of documents
+	LevelCurrent      = LevelCollections
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

@@ -23,10 +23,14 @@ const slots = 32
 
 func init() {
 	tool.Register(tool.Kind{
-		ToolKind: task.ToolKind{Name: Kind, Doc: "Instead of prompt: passages of a collection.", New: func() task.Tool { return new(Step) }},
-		Open:     func(h *tool.Host) (tool.Runner, error) { return runner{h}, nil },
-		Slots:    func(tool.Settings) int { return slots },
-		Admit:    admit,
+		ToolKind: task.ToolKind{
+			Name: Kind,
+			Doc:  "Instead of prompt: passages of a collection.",
+			New:  func() task.Tool { return new(Step) },
+		},
+		Open:  func(h *tool.Host) (tool.Runner, error) { return runner{h}, nil },
+		Slots: func(tool.Settings) int { return slots },
+		Admit: admit,
 	})
 }
 

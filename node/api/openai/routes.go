@@ -65,7 +65,7 @@ func Routes(mux *http.ServeMux, d Deps) {
 
 // others are the paths below /v1 that are no part of OpenAI's API.
 var others = []string{"tasks", "results", "status", "cluster", "admin", "keys", "whoami", "audit", "sinks", "sources",
-	"dead", "schedules", "recipes", "quotas", "engines", "find", "stats", "config", "usage"}
+	"dead", "schedules", "recipes", "quotas", "engines", "find", "stats", "config", "usage", "collections"}
 
 // Owns tells whether a path is one of OpenAI's API, also one that is not served here: its clients know only its errors.
 func Owns(path string) bool {
