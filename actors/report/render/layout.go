@@ -10,6 +10,11 @@ import (
 	"github.com/open-autoglm/autoglm/actors/report"
 )
 
+const (
+	shortTable = 15 // A table with up to this number of rows stays on one page.
+	shortCell  = 14 // A cell with up to this number of columns of text stays on one line.
+)
+
 // page is a document as a list of blocks. All of its texts are printable.
 type page struct {
 	labels
@@ -250,6 +255,16 @@ func newTable(header []string, numeric []bool, rows [][]string) table {
 	return t
 }
 
+// facts returns the facts of the paragraph's numbers, each one once.
+func (spans paragraph) facts() (all []factRef) {
+	for _, s := range spans {
+		if s.fact != nil && !slices.Contains(all, *s.fact) {
+			all = append(all, *s.fact)
+		}
+	}
+	return all
+}
+
 // widths returns the width of the longest text in each column.
 func (t table) widths() []int {
 	widths := make([]int, len(t.header))
@@ -259,16 +274,4 @@ func (t table) widths() []int {
 		}
 	}
 	return widths
-}
-
-func (c chart) hasPartial() bool {
-	return slices.ContainsFunc(c.Points, func(p report.Point) bool { return p.Partial })
-}
-
-// labelOf returns the label of a point, with a star if its period is incomplete.
-func labelOf(point report.Point) string {
-	if point.Partial && !strings.HasSuffix(point.Label, "*") {
-		return point.Label + "*"
-	}
-	return point.Label
 }

@@ -2,7 +2,6 @@ package render
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -83,12 +82,12 @@ func (p *page) markdown(b block) string {
 
 func markdownParagraph(spans paragraph) string {
 	var text strings.Builder
-	var ids []string
 	for _, s := range spans {
 		text.WriteString(s.text)
-		if s.fact != nil && !slices.Contains(ids, s.fact.id) {
-			ids = append(ids, s.fact.id)
-		}
+	}
+	var ids []string
+	for _, fact := range spans.facts() {
+		ids = append(ids, fact.id)
 	}
 	if len(ids) == 0 {
 		return escapeLine(text.String())
@@ -151,7 +150,9 @@ func escapeInline(s string) string {
 }
 
 func isMarkup(before string, r rune, after string) bool {
-	alphanumeric := func(c byte) bool { return c < unicode.MaxASCII && (unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c))) }
+	alphanumeric := func(c byte) bool {
+		return c < unicode.MaxASCII && (unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c)))
+	}
 	switch r {
 	case '\\', '`', '[', ']', '<', '|', '~', '@':
 		return true
