@@ -31,6 +31,7 @@ var readRoutes = map[string]readRoute{
 	"GET /v1/tasks/count":        {own: true},
 	"POST /v1/tasks/bulk":        {own: true},
 	"GET /v1/tasks/{id}/explain": {own: true},
+	"GET /v1/tasks/{id}/report":  {},
 	"GET /v1/dead":               {own: true},
 	"GET /v1/dead/summary":       {own: true},
 	"GET /v1/find":               {own: true},

@@ -66,6 +66,7 @@ func (s *Server) routes(mux *http.ServeMux) error {
 	huma.Register(api, huma.Operation{OperationID: "status", Method: "GET", Path: "/v1/status", Tags: []string{"node"},
 		Summary: "Get the state of the node"}, s.status)
 
+	s.reportRoutes(api)
 	s.backupRoutes(api)
 	s.bulkRoutes(api)
 	s.findRoutes(api)

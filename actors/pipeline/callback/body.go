@@ -27,6 +27,7 @@ type data struct {
 	Reasoning    string            `json:"reasoning,omitempty"`
 	Warning      string            `json:"warning,omitempty"`
 	Incomplete   task.Incomplete   `json:"incomplete,omitempty"`
+	HasReport    bool              `json:"has_report,omitempty"`
 	Status       int               `json:"status_code,omitempty"` // of the engine's answer to a request
 	Response     json.RawMessage   `json:"response,omitempty"`    // that answer
 	FinishReason string            `json:"finish_reason,omitempty"`
@@ -69,7 +70,7 @@ func Body(id string, r task.Record) ([]byte, error) {
 	}
 	v := result.Of(tenant.Bare(id), &r, false)
 	d := data{TaskID: v.ID, Tenant: TenantField(id), State: v.State, Version: r.Version - uint64(r.CallbackTries), Attempts: v.Attempt,
-		FinishReason: v.Finish, CreatedAt: v.CreatedAt.UTC(), EndedAt: r.EndedAt.UTC(), Metadata: v.Metadata,
+		FinishReason: v.Finish, CreatedAt: v.CreatedAt.UTC(), EndedAt: r.EndedAt.UTC(), Metadata: v.Metadata, HasReport: v.HasReport,
 		// A callback does not count the tokens of answers that did not match their response_format.
 		PromptTokens: v.Usage.PromptTokens - r.Lost.Prompt, OutputTokens: v.Usage.CompletionTokens - r.Lost.Output}
 	var last task.Answer

@@ -35,6 +35,7 @@ type Result struct {
 	Finish     string            `json:"finish_reason,omitempty"`
 	Warning    string            `json:"warning,omitempty" doc:"Possible problems with the answers, separated by semicolons. For example, the answer was cut off."`
 	Incomplete task.Incomplete   `json:"incomplete,omitempty" enum:"cut_off,filtered,empty" doc:"Set if the task is completed, but its answer is not complete. Do not use such an answer as a complete one."`
+	HasReport  bool              `json:"has_report,omitempty" doc:"The first answer is a report: see GET /v1/tasks/{id}/report."`
 	Engine     string            `json:"engine,omitempty" doc:"Engine of the latest attempt."`
 	Attempt    uint32            `json:"attempt,omitempty" doc:"Number of attempts."`
 	Usage      *Usage            `json:"usage,omitempty"`
@@ -80,8 +81,16 @@ func Of(id string, r *task.Record, prompt bool) Result {
 			v.RunSeconds = a.EndedAt.Sub(a.StartedAt).Seconds()
 		}
 	}
-	v.Model = r.ResultModel()
+	v.Model, v.HasReport = r.ResultModel(), ReportOf(r) != nil
 	return v
+}
+
+// ReportOf returns the JSON of the task's report.Document, or nil if the task has none so far.
+func ReportOf(r *task.Record) json.RawMessage {
+	if r.Spec == nil || !r.IsReport() || len(r.Answers) == 0 || len(r.Answers[0].Details) == 0 {
+		return nil
+	}
+	return r.Answers[0].Details
 }
 
 // Complete reports whether the task is completed with an answer that is neither cut off nor empty.

@@ -80,6 +80,8 @@ func samples(t *testing.T) []sample {
 	add("failed-step", steps, claim(1), step, claim(2), refused)
 	add("cancelled", submit(task.Spec{Messages: []task.Message{{Role: "user", Content: "hi"}}}), cancel)
 	add("cancelled-step", steps, claim(1), step, claim(2), malformed, cancel)
+	add("report", submit(task.Spec{Prompt: "p", DataURL: "https://h.example/t.csv", Report: &task.Report{}}), claim(1),
+		answer(task.Answered, task.Answer{Text: "# Sales", Details: []byte(`{"title":"Sales"}`)}))
 	return all
 }
 

@@ -321,6 +321,11 @@ func (c *Client) FileContent(ctx context.Context, id string, w io.Writer) error 
 	return err
 }
 
+// DeleteFile deletes an uploaded file.
+func (c *Client) DeleteFile(ctx context.Context, id string) error {
+	return c.call(ctx, "client.file", http.MethodDelete, "/v1/files/"+url.PathEscape(id), nil, nil)
+}
+
 func (c *Client) copyTo(ctx context.Context, path, id string, w io.Writer) (http.Header, error) {
 	resp, err := c.send(ctx, c.servers.current(), "client.file", http.MethodGet, path, "", nil)
 	if err != nil {

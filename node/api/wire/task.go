@@ -39,6 +39,8 @@ type Task struct {
 
 	RetriedAs string `json:"retried_as,omitempty" doc:"Id of the task that retries this failed one."`
 
+	HasReport bool `json:"has_report,omitempty" doc:"The first answer is a report: see GET /v1/tasks/{id}/report."`
+
 	Parent string       `json:"parent,omitempty" doc:"For a subtask: id of the task that submitted it."`
 	Stages []task.Stage `json:"stages,omitempty" doc:"Progress of the subtasks of a report, a map or a loop."`
 }
@@ -75,7 +77,7 @@ func TaskOf(id string, r *task.Record) *Task {
 		p := task.Priority(r.Spec.PriorityOr())
 		t.Priority = &p
 	}
-	t.ID, t.TraceID, t.Stages = id, r.TraceID(), r.Stages
+	t.ID, t.TraceID, t.Stages, t.HasReport = id, r.TraceID(), r.Stages, v.HasReport
 	if r.Parent != nil {
 		t.Parent = r.Parent.ID
 	}
@@ -142,7 +144,7 @@ type List struct {
 func ResultFrom(t *Task) Result {
 	v := Result{ID: t.ID, State: t.State, Answer: t.Answer, Answers: t.Answers, Response: t.Response, Error: t.Error, Model: t.Model,
 		Usage: &t.Usage, CreatedAt: &t.CreatedAt, EndedAt: t.EndedAt, Metadata: t.Metadata,
-		Reasoning: t.Reasoning, Warning: t.Warning, Incomplete: t.Incomplete}
+		Reasoning: t.Reasoning, Warning: t.Warning, Incomplete: t.Incomplete, HasReport: t.HasReport}
 	n := len(t.Attempts)
 	if n == 0 {
 		return v

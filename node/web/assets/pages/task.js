@@ -10,12 +10,16 @@ import { go, to } from '../lib/route.js';
 import { may } from '../lib/session.js';
 import { dataTable } from '../parts/data-table.js';
 import { ask, say } from '../parts/dialog.js';
+import { downloadLink } from '../parts/download.js';
 import { copyButton, loading, trouble } from '../parts/notice.js';
 import { textView } from '../parts/text-view.js';
 import { timeline } from '../parts/timeline.js';
 
 /** @typedef {import('../lib/api.js').Problem} Problem */
 /** @typedef {import('../parts/timeline.js').Step} Step */
+
+/** @type {[string, string][]} */
+const reportFormats = [['html', 'HTML'], ['docx', 'Word'], ['md', 'Markdown'], ['json', 'JSON']];
 
 export class TaskView extends HTMLElement {
   #id;
@@ -75,6 +79,8 @@ export class TaskView extends HTMLElement {
       this.#why(t, story),
       t.error && t.state !== 'completed' && h('div', { class: 'notice bad' }, h('p', {}, `${t.error.kind.replaceAll('_', ' ')}: ${t.error.message}`), t.error.remedy && h('p', { class: 'remedy' }, t.error.remedy)),
       t.warning && h('div', { class: 'notice' }, t.warning),
+      t.has_report && h('p', {}, 'Download the report: ', ...reportFormats.flatMap(([format, text]) =>
+        [downloadLink(text, ['tasks', this.#id, 'report'], { format, tenant: this.#tenant }), ' '])),
       t.answer && textView('Answer', t.answer, { render: true }),
       t.reasoning && textView('Thinking', t.reasoning),
       !t.answer && t.response && textView('Response', JSON.stringify(t.response.body ?? t.response), { render: true }),
