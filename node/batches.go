@@ -34,6 +34,9 @@ func (n *Node) openBulk() error {
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
 		Engines: n.batchEngines, Reserve: n.admitBytes,
 		Tables: func(t *batch.Table, job bool) error {
+			if t.NeedsFlows() {
+				return n.flowGate("an evaluation of a table")
+			}
 			if job {
 				return member.VersionGate(n.svc.members(), member.LevelJobs, "a table with the answer cache or with dependent questions")
 			}

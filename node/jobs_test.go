@@ -64,6 +64,8 @@ func TestTheAnswerCacheIsEncryptedAndPrivate(t *testing.T) {
 	correction := map[string]any{"cells": []any{map[string]any{"row": 1, "column": "b", "value": secretWord}}}
 	l.ask(otherKey, "POST", "/v1/batches/"+id+"/cells", correction, 404)
 	l.ask(otherKey, "GET", "/v1/batches/"+id+"/rows", nil, 404)
+	l.ask(otherKey, "GET", "/v1/batches/"+id+"/evaluation", nil, 404)
+	l.ask(acmeKey, "GET", "/v1/batches/"+id+"/evaluation", nil, 409) // It has no known answers.
 	l.ask(acmeKey, "GET", "/v1/batches/"+id+"/rows?state=done", nil, 400)
 	run := awaitRun(t, acme("POST", "/v1/batches/"+id+"/cells", correction)["id"].(string), acme)
 	page := acme("GET", "/v1/batches/"+id+"/rows", nil)

@@ -104,6 +104,14 @@ func (t tenantBatches) Rows(ctx context.Context, id string, query batch.RowQuery
 	return t.all.Rows(ctx, tenant.Own(ctx, id), query)
 }
 
+func (t tenantBatches) Evaluate(ctx context.Context, ids []string, query batch.EvaluationQuery) (*batch.Evaluation, error) {
+	own := make([]string, len(ids))
+	for i, id := range ids {
+		own[i] = tenant.Own(ctx, id)
+	}
+	return t.all.Evaluate(ctx, own, query)
+}
+
 // Correct sets cells of a job, or asks for them again.
 func (t tenantBatches) Correct(ctx context.Context, id string, cells []batch.Correction, start bool) (batch.Item, error) {
 	return t.all.Correct(ctx, tenant.Own(ctx, id), cells, start)

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -151,9 +152,9 @@ func (o *Options) newPlanner(ctx context.Context, h *Header, why purpose, goOn f
 		}
 	}
 	p.boundTable, err = o.bind(ctx, h.InputFile, h.options(q), q, why, 0)
-	if err == nil && h.Table.Sample > 0 {
-		p.sample, err = p.pickSample(h.Table.Sample, goOn)
-		if err = errors.Join(err, p.Close()); err == nil {
+	if err == nil && (h.Table.Sample > 0 || h.Table.Evaluate != nil) {
+		err = o.pickRows(ctx, p, h)
+		if err = cmp.Or(err, p.Close()); err == nil {
 			p.boundTable, err = o.bind(ctx, h.InputFile, h.options(q), q, why, 0)
 		}
 	}

@@ -131,6 +131,7 @@ func (d *worker) storePlan(ctx context.Context, p *planner, h *Header, expansion
 		plan.Examples = append(plan.Examples, a.Examples)
 	}
 	job.Plan, h.Job = plan, &job
+	rows.head.Labels = p.labels
 	rows.head.Columns, rows.head.Wide, rows.head.Rules, rows.head.Inputs = p.Columns(), p.wide, currentRules, p.graph.Inputs
 	plan.Index, err = d.putInner(ctx, indexKey, func(w io.Writer) error { return json.NewEncoder(w).Encode(rows.head) })
 	return err

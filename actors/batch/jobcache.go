@@ -56,7 +56,7 @@ type jobCache struct {
 
 	requests  []string // of each question: its task without prompt and model
 	names     []string // of each question: its columns and its text
-	corrected []bool   // of each question: it has had a correction
+	corrected []bool   // of each question: it has had a correction, and the job uses corrections
 }
 
 // openCache opens the cache of a tenant. If the header has no plan yet, the questions get
@@ -81,7 +81,8 @@ func (o *Options) openCache(ctx context.Context, tenantName string, h *Header, q
 		return nil, err
 	}
 	for i, list := range lists {
-		if c.corrected = append(c.corrected, list != nil); h.plan() == nil && len(q.Asks[i].Steps) == 0 {
+		c.corrected = append(c.corrected, list != nil && h.Table.Evaluate == nil)
+		if h.plan() == nil && len(q.Asks[i].Steps) == 0 {
 			q.Asks[i].Examples = examplesOf(list)
 		}
 		spec := q.Spec(i, "")

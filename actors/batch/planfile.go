@@ -45,6 +45,7 @@ type planHead struct {
 	Inputs  [][]columns.Input `json:"inputs"`         // columns.Graph.Inputs
 	Planned uint64            `json:"planned"`        // rows; fewer than the table has for a sample
 	Marks   []planMark        `json:"marks"`
+	Labels  *labels           `json:"labels,omitempty"` // of an evaluation
 }
 
 // planMark says where a row begins, so that a page is read without the rows before it.

@@ -29,6 +29,7 @@ type planner struct {
 	*boundTable
 	cache  *jobCache       // nil: the batch is no job
 	sample map[uint64]bool // the rows that are planned; nil: all
+	labels *labels         // of an evaluation
 	seen   *seen
 
 	line   func(ask int, prompt string, line []byte) error // gets each line; prompt is "" while it depends on another line

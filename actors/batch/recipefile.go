@@ -41,6 +41,9 @@ func ReadRecipe(b []byte) (*Table, error) {
 	if err := json.Unmarshal(r.json, t); err != nil {
 		return nil, recipeError(root.Line, "%s", fault.Plain(err))
 	}
+	if t.Evaluate != nil { // Each run of the recipe would skip the rows without a known answer.
+		return nil, recipeError(r.lines["table.evaluate"], "evaluate cannot be part of a recipe").WithRemedy("use autoglm eval --truth")
+	}
 	if len(t.Questions) == 0 {
 		return t, nil
 	}

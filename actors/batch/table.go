@@ -33,6 +33,8 @@ type Table struct {
 	Fresh  bool   `json:"fresh,omitempty" required:"false" doc:"Ask every question again, and replace its answer in the cache."`
 	Cache  string `json:"cache,omitempty" required:"false" maxLength:"255" doc:"Name of a separate part of the tenant's cache."`
 	Sample int    `json:"sample,omitempty" required:"false" minimum:"0" maximum:"10000" doc:"Ask only about so many rows from all over the table, with different questions."`
+
+	Evaluate *KnownAnswers `json:"evaluate,omitempty" required:"false" doc:"Ask about the rows with known answers, to score the job."`
 }
 
 // Question is asked about each row. Its answer fills one column, or those of Columns or Schema.
@@ -67,10 +69,13 @@ func (t *Table) text() string {
 
 // needsJob reports whether the table has a field that only jobs know.
 func (t *Table) needsJob() bool {
-	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || slices.ContainsFunc(t.Questions, func(q Question) bool {
+	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || t.NeedsFlows() || slices.ContainsFunc(t.Questions, func(q Question) bool {
 		return q.When != "" || q.Model != "" || q.System != "" || len(q.Steps) > 0 || !q.Empty() || q.Format != nil
 	})
 }
+
+// NeedsFlows reports whether the table has a field that nodes before member.LevelFlows do not know.
+func (t *Table) NeedsFlows() bool { return t.Evaluate != nil }
 
 // model returns the model of all questions, or "" if they differ.
 func (t *Table) model() string {
@@ -157,7 +162,10 @@ func (t *Table) questions() (*columns.Questions, error) {
 			return nil, err
 		}
 	}
-	return q, q.Parse()
+	if err := q.Parse(); err != nil {
+		return q, err
+	}
+	return q, t.Evaluate.check(t, q)
 }
 
 // The start of a table is checked before its batch is created, up to the first of these limits.

@@ -328,6 +328,10 @@ autoglm status --ready --retry-for 0s`,
 autoglm submit --prompt 'Convert to ISO 8601: 3 March 2026' --wait
 autoglm submit tasks.jsonl --wait --out results.jsonl
 make-tasks | autoglm submit - --priority 7 --metadata job=night`,
+	"eval": `
+autoglm eval labelled.csv --recipe topics.yaml --truth topic=category
+autoglm eval labelled.csv --recipe old.yaml --recipe new.yaml --truth topic=category --sample 200
+autoglm eval labelled.csv --recipe topics.yaml --truth topic=category --min-accuracy 0.9 -o json`,
 	"table": `
 autoglm table customers.csv --ask 'country=Country code of {City}' --out clean.csv
 autoglm table customers.csv --ask 'phone_e164=Write {Phone} in E.164 format' --sample 20

@@ -71,7 +71,7 @@ func newRoot(app *cli.App) *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	group("tasks", newTable(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app),
+	group("tasks", newTable(app), newEval(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app),
 		newTask(app), newDead(app), newResults(app), newExport(app), newBatch(app), newRecipe(app), newSchedule(app),
 		newCollection(app), newSink(app), newSource(app))
 	group("node", newServe(app), newInit(app), newDev(app), newStatus(app), newDoctor(app), newConfig(app), newModel(app), newActor(app),

@@ -60,6 +60,20 @@ func newTable(app *cli.App) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return f.inUserTerms(f.run(cmd.Context(), app, args)) },
 	}
+	f.addJobFlags(app, cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&f.recipe, "recipe", "", "questions and options from a YAML or JSON `file`, or the name of a saved recipe")
+	flags.StringVar(&f.save, "save-recipe", "", "write the questions and options to this `file`; without a table, do nothing else")
+	flags.StringVar(&f.out, "out", "", "output `file`; its extension selects the format (default: standard output, in the format of the input)")
+	flags.StringVar(&f.format, "format", "", "output `format`: "+strings.Join(tablefile.Formats(), ", "))
+	flags.StringVar(&f.given.Model, "model", "", "`name` of the model (default: the default model of the cluster)")
+	flags.IntVar(&f.given.Sample, "sample", 0, "ask only about `N` rows from all over the table, show the answers, and estimate the rest")
+	cli.Complete(cmd, "format", tablefile.Formats()...)
+	return cmd
+}
+
+// addJobFlags adds the flags that the commands table and eval have in common.
+func (f *tableFlags) addJobFlags(app *cli.App, cmd *cobra.Command) {
 	app.ClientFlags(cmd)
 	flags := cmd.Flags()
 	flags.Var(orderedFlag{"ask", &f.questions}, "ask",
@@ -67,13 +81,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.Var(orderedFlag{"columns", &f.questions}, "columns",
 		"`columns` to fill from the answer to one --ask, like 'category: billing|technical|other; urgency: 1-5'; repeatable")
 	flags.Var(orderedFlag{"schema", &f.questions}, "schema", "`file` with a JSON schema of an object, instead of --columns")
-	flags.StringVar(&f.recipe, "recipe", "", "questions and options from a YAML or JSON `file`, or the name of a saved recipe")
-	flags.StringVar(&f.save, "save-recipe", "", "write the questions and options to this `file`; without a table, do nothing else")
-	flags.StringVar(&f.out, "out", "", "output `file`; its extension selects the format (default: standard output, in the format of the input)")
-	flags.StringVar(&f.format, "format", "", "output `format`: "+strings.Join(tablefile.Formats(), ", "))
-	flags.StringVar(&f.given.Model, "model", "", "`name` of the model (default: the default model of the cluster)")
 	flags.StringVar(&f.given.System, "system", "", "system `message` of each question")
-	flags.IntVar(&f.given.Sample, "sample", 0, "ask only about `N` rows from all over the table, show the answers, and estimate the rest")
 	flags.BoolVar(&f.given.Fresh, "fresh", false, "ask every question again, also if an earlier run has its answer")
 	flags.StringVar(&f.given.Sheet, "sheet", "", "`name` of the sheet in a workbook (default: the first visible one with text)")
 	flags.StringVar(&f.given.Encoding, "encoding", "", "`character set` of a text file, like gb18030 (default: it is detected)")
@@ -85,18 +93,13 @@ func newTable(app *cli.App) *cobra.Command {
 	budgetFlag(cmd, &f.job.Budget, "(run the command again to raise it)")
 	f.parameters.add(cmd)
 	priorityFlag(cmd, &f.job.Priority, "(default normal)")
-	cli.Complete(cmd, "format", tablefile.Formats()...)
-	return cmd
 }
 
 func (f *tableFlags) run(ctx context.Context, app *cli.App, args []string) (err error) {
 	if err := cmp.Or(cli.NotNegative("sample", f.given.Sample), f.readTable(ctx, app)); err != nil {
 		return err
 	}
-	if _, err := batch.ParseWindow(cmp.Or(f.job.Window, batch.DefaultWindow)); err != nil {
-		return err
-	}
-	if err := f.job.Options().Check(); err != nil {
+	if err := f.checkJob(); err != nil {
 		return err
 	}
 	if len(args) == 0 {
@@ -111,6 +114,19 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, args []string) (err 
 			return err
 		}
 	}
+	return f.withInput(ctx, app, path, func() error { return f.runJob(ctx, app) })
+}
+
+// checkJob refuses invalid options of the job.
+func (f *tableFlags) checkJob() error {
+	if _, err := batch.ParseWindow(cmp.Or(f.job.Window, batch.DefaultWindow)); err != nil {
+		return err
+	}
+	return f.job.Options().Check()
+}
+
+// withInput calls run while the job has its file, its store and its client.
+func (f *tableFlags) withInput(ctx context.Context, app *cli.App, path string, run func() error) (err error) {
 	f.job.Path, f.job.Name = path, path
 	if path == "-" { // It is read twice.
 		spool, err := os.CreateTemp("", "autoglm-table-*")
@@ -141,7 +157,7 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, args []string) (err 
 	if _, err := f.job.Client.Health(ctx); err != nil { // before a long table is read
 		return err
 	}
-	return f.runJob(ctx, app)
+	return run()
 }
 
 // checkOutput chooses the format, and refuses an output that cannot be written.
@@ -170,8 +186,8 @@ func (f *tableFlags) checkOutput(path string) error {
 	return checkWritable(f.out)
 }
 
-// runJob runs the job, and writes the table or the sample.
-func (f *tableFlags) runJob(ctx context.Context, app *cli.App) error {
+// watchJob runs the job, and shows its progress and notes.
+func (f *tableFlags) watchJob(ctx context.Context, app *cli.App) (tablerun.Count, error) {
 	f.job.Server, f.job.Every, f.job.Waiting = app.Server, batchEvery, (&waitNotice{app: app}).show
 	f.job.Note = func(note string) { printNote(app, note) }
 	var p *cli.Progress
@@ -184,14 +200,26 @@ func (f *tableFlags) runJob(ctx context.Context, app *cli.App) error {
 		p.Add(n.Ended - shown)
 		shown = n.Ended
 	}
-	var warnings cli.Warnings
-	f.job.Warn = warnings.Add
-	defer warnings.Print(app.Err)
-	began := time.Now()
 	n, err := f.job.Run(ctx)
 	if p != nil {
 		p.Done()
 	}
+	return n, err
+}
+
+// stoppedError is the error of a job that has paused itself.
+func stoppedError(n tablerun.Count) error {
+	return &cli.TasksError{Text: "the job was stopped, because " + cli.OneLine(n.PauseReason) +
+		"\nremove the cause; if you run the same command again, it asks about all rows without stopping"}
+}
+
+// runJob runs the job, and writes the table or the sample.
+func (f *tableFlags) runJob(ctx context.Context, app *cli.App) error {
+	var warnings cli.Warnings
+	f.job.Warn = warnings.Add
+	defer warnings.Print(app.Err)
+	began := time.Now()
+	n, err := f.watchJob(ctx, app)
 	if err != nil {
 		return err
 	}
@@ -207,8 +235,7 @@ func (f *tableFlags) runJob(ctx context.Context, app *cli.App) error {
 	}
 	switch {
 	case n.PauseReason != "":
-		return &cli.TasksError{Text: "the job was stopped, because " + cli.OneLine(n.PauseReason) +
-			"\nremove the cause; if you run the same command again, it asks about all rows without stopping"}
+		return stoppedError(n)
 	case n.FailedCells > 0:
 		return &cli.TasksError{Text: fmt.Sprintf("%d questions have no answer: see the column %s; run the command again to ask them again",
 			cmp.Or(n.Failed, n.FailedCells), columns.ErrorsColumn)}

@@ -24,6 +24,11 @@ func (f *tableFlags) readTable(ctx context.Context, app *cli.App) error {
 	if err != nil {
 		return err
 	}
+	return f.readTableWith(ctx, app, questions)
+}
+
+// readTableWith is readTable with the questions of the flags.
+func (f *tableFlags) readTableWith(ctx context.Context, app *cli.App, questions []batch.Question) (err error) {
 	if f.given.Parameters, err = f.parameters.read(); err != nil {
 		return err
 	}

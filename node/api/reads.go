@@ -50,6 +50,7 @@ var readRoutes = map[string]readRoute{
 
 	"GET /v1/collections":              {},
 	"GET /v1/collections/{name}/files": {},
+	"GET /v1/batches/{id}/evaluation":  {own: true},
 
 	"GET /v1/files":     {},
 	"GET /v1/batches":   {},

@@ -122,6 +122,8 @@ type Table struct {
 	Fresh  bool   `json:"fresh,omitempty"`  // ask again, and replace the answers in the cache
 	Cache  string `json:"cache,omitempty"`  // name of a separate part of the cache
 	Sample int    `json:"sample,omitempty"` // only so many rows from all over the table
+
+	Evaluate *KnownAnswers `json:"evaluate,omitempty"` // only rows with a known answer; see Client.Evaluation
 }
 
 // Question is asked about each row. One of Column, Columns and Schema names what its answer fills.

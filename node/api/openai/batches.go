@@ -31,6 +31,7 @@ type Batches interface {
 	Content(ctx context.Context, id, format string) (*batch.Content, error)
 
 	Rows(ctx context.Context, id string, query batch.RowQuery) (*batch.RowPage, error)
+	Evaluate(ctx context.Context, ids []string, query batch.EvaluationQuery) (*batch.Evaluation, error)
 	Correct(ctx context.Context, id string, cells []batch.Correction, start bool) (batch.Item, error)
 	Estimate(ctx context.Context, file string, t *batch.Table) (*batch.Estimate, error)
 	NewPrompts(ctx context.Context, file string, t *batch.Table, f func(batch.KnownAnswer) error) error

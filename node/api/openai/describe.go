@@ -135,6 +135,12 @@ func (s scribe) jobs() {
 		query("column", "The column for search or value.", text),
 		query("value", "Only rows with exactly this text in the column.", text),
 		query("counts", "Count all rows by their state. This reads the whole table.", flag))
+	s.add("batch-evaluation", "GET", "/v1/batches/{id}/evaluation", "Score a table job against its known answers",
+		nil, s.of(batch.Evaluation{}), named("batch"),
+		query("compare", "Id of another job on the same rows. Repeat the parameter for further jobs.", text),
+		query("tolerance", "A number is right within this distance, like 0.5 or 2%.", text),
+		query("wrong_rows", "Number of wrong rows that are listed for each column.",
+			&huma.Schema{Type: "integer", Minimum: &lowest, Maximum: new(float64(batch.WrongRowsMax)), Default: batch.WrongRowsDefault}))
 	s.add("correct-cells", "POST", "/v1/batches/{id}/cells", "Set cells of a table job or ask for them again, and start another run",
 		s.of(correctRequest{}), s.of(batchObject{}), named("batch"))
 	s.add("estimate-table", "POST", "/v1/files/{id}/estimate", "Count the rows and new questions of a table, and estimate time and cost",

@@ -14,6 +14,7 @@ import (
 
 func (s *server) jobRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /v1/batches/{id}/rows", s.batchRows)
+	mux.HandleFunc("GET /v1/batches/{id}/evaluation", s.batchEvaluation)
 	mux.HandleFunc("POST /v1/batches/{id}/cells", s.correctCells)
 	mux.HandleFunc("POST /v1/files/{id}/estimate", s.estimateTable)
 	mux.HandleFunc("POST /v1/files/{id}/prompts", s.newPrompts)

@@ -118,3 +118,7 @@ class AsyncClient:
     async def run(self, data: Any, recipe: Recipe, **options: Any) -> Any:
         """See Client.run."""
         return await self._run(Client.run, data, recipe, **options)
+
+    async def evaluate(self, data: Any, recipe: Recipe, *others: Recipe, **options: Any) -> dict[str, Any]:
+        """See Client.evaluate."""
+        return dict(await self._run(Client.evaluate, data, recipe, *others, **options))

@@ -196,6 +196,45 @@ class Client:
         rows = read(data)
         if isinstance(rows, Texts) and rows.size:
             raise InvalidError("data is a list of texts, but a recipe needs columns", "use a table or a list of dicts")
+        table, forms = self._table(recipe, fresh, fields)
+        return self._run(rows, table, forms, progress, errors, None)
+
+    def evaluate(self, data: Any, recipe: Recipe, *others: Recipe, truth: Mapping[str, str] | None = None,
+                 corrections: str | None = None, tolerance: float | str | None = None, wrong_rows: int = 10,
+                 fresh: bool = False, progress: bool = True, **fields: Any) -> dict[str, Any]:
+        """Scores the answers of a recipe against known answers, and returns the evaluation of the server.
+
+        others: further recipes, each of which is compared with the first on the same rows.
+        truth: for columns of answers, the columns of data with the right ones, like {"topic": "category"}.
+        corrections: instead of truth, the id of a job on the same file whose corrections are the right answers.
+        tolerance: a number is right within this distance, like 0.5 or "2%".
+        wrong_rows: how many are listed for each column.
+
+        See run for the other arguments.
+        """
+        rows = read(data)
+        if isinstance(rows, Texts):
+            raise InvalidError("data is empty or a list of texts", "use a table that has a column with known answers")
+        known = {"truth": truth, "corrections": corrections}
+        fields["evaluate"] = {name: value for name, value in known.items() if value is not None}
+        tables = [self._table(one, fresh, fields)[0] for one in (recipe, *others)]
+        _check_json({"tables": tables})
+        ids = []
+        with Store(self._answers) as store, _content(rows, tables) as content:
+            for table in tables:
+                job = self._upload(store, rows, table, content)
+                job.start()
+                job.wait(progress)
+                if job.pause_reason:
+                    raise InvalidError(f"the job was stopped, because {job.pause_reason}",
+                                       "remove the cause; the same call again asks all questions")
+                ids.append(job.batch["id"])
+        query = {"compare": ids[1:], "tolerance": tolerance or "", "wrong_rows": wrong_rows}
+        return dict(self._nodes.call("GET", f"/v1/batches/{ids[0]}/evaluation?{urllib.parse.urlencode(query, True)}"))
+
+    def _table(self, recipe: Recipe, fresh: bool, fields: Mapping[str, Any]
+               ) -> tuple[dict[str, Any], list[Schema | None]]:
+        """Returns the table object of a recipe, and the schema of each question."""
         table = {**self._recipe(recipe), **fields, **({"fresh": True} if fresh else {})}
         questions = table.get("questions")
         if not isinstance(questions, (list, tuple)) or not all(isinstance(q, Mapping) for q in questions):
@@ -204,7 +243,17 @@ class Client:
         forms = [None if q.get("schema") is None else schema_of(q["schema"]) for q in questions]
         table["questions"] = [{**{name: value for name, value in q.items() if value is not None},
                                **({"schema": form.json} if form else {})} for q, form in zip(questions, forms)]
-        return self._run(rows, table, forms, progress, errors, None)
+        return table, forms
+
+    def _upload(self, store: Store, data: Rows | pathlib.Path, table: Mapping[str, Any], content: IO[bytes]) -> Job:
+        """Returns a job that has its file and has not started."""
+        table = {name: value for name, value in table.items() if not (isinstance(data, Rows) and name in FILE_FIELDS)}
+        table["reuse"] = True
+        if self._separate:
+            table.setdefault("cache", store.cache())
+        job = Job(self._nodes, store, table)
+        job.upload("table.jsonl" if isinstance(data, Rows) else data.name, content)
+        return job
 
     def _recipe(self, recipe: object) -> Mapping[str, Any]:
         if isinstance(recipe, os.PathLike) or isinstance(recipe, str) and not recipe:
@@ -222,15 +271,10 @@ class Client:
         rows = data if isinstance(data, Rows) else None
         if isinstance(rows, Texts) and not rows.size:  # or an empty list of dicts
             return Answers()
-        table = {name: value for name, value in table.items() if not (rows and name in FILE_FIELDS)}
-        table["reuse"] = True
         outcome = Outcome(forms, objects=isinstance(rows, Texts), keep_input=rows is None)
         with Store(self._answers) as store:
-            if self._separate:
-                table.setdefault("cache", store.cache())
-            job = Job(self._nodes, store, table)
-            with _content(data, table["questions"]) as content:
-                job.upload("table.jsonl" if isinstance(data, Rows) else data.name, content)
+            with _content(data, [table]) as content:
+                job = self._upload(store, data, table, content)
             if fields is not None and not table.get("fresh") and store.has_answers():
                 task = dict(fields)
                 job.import_answers(lambda prompt: store.answer(self._nodes.bases, {"prompt": prompt, **task}))
@@ -291,14 +335,17 @@ def _question(text: str, column: str | None, form: Schema | None, rows: Rows | p
     return {"question": text, "schema": form.json} if form else {"question": text, "column": column}
 
 
-def _content(data: Rows | pathlib.Path, questions: Sequence[Mapping[str, Any]]) -> IO[bytes]:
-    """Opens the file that is uploaded."""
+def _content(data: Rows | pathlib.Path, tables: Sequence[Mapping[str, Any]]) -> IO[bytes]:
+    """Opens the file that is uploaded for these table objects."""
     if isinstance(data, pathlib.Path):
         try:
             return data.open("rb")
         except OSError as e:
             raise InvalidError(f"the table cannot be read: {e}", "name a readable file") from e
     content = tempfile.SpooledTemporaryFile(MEMORY_MAX)
-    texts = "".join(f"{q.get('question', '')} {q.get('when', '')}" for q in questions)
+    texts = "".join(f"{q.get('question', '')} {q.get('when', '')}" for table in tables for q in table["questions"])
+    for table in tables:
+        truth = (table.get("evaluate") or {}).get("truth")
+        texts += "".join(f"{{{name}}}" for name in truth.values()) if isinstance(truth, Mapping) else ""
     write_table(content, data.names, data.column, data.size, texts)
     return content

@@ -103,6 +103,12 @@ class Job:
         if not self.pause_reason:
             self._end()
 
+    def wait(self, progress: bool) -> None:
+        """Waits for the end of the job, without reading its rows."""
+        self._watch(Progress(progress, 0))
+        if not self.pause_reason:
+            self._end()
+
     def ask_again(self, cells: Sequence[tuple[int, str]]) -> None:
         """Makes the next job ask again for some cells, each given by the number of its row and its column."""
         for at in range(0, len(cells), CELLS_MAX):
