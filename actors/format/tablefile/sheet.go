@@ -364,5 +364,8 @@ func Create(w io.Writer, format string, s *Source, columns []string, added []Add
 	return newText(w, format, s, l, o)
 }
 
+// Separator returns the character between the cells of a CSV or TSV file, and otherwise 0.
+func (s *Source) Separator() byte { return s.separator }
+
 // IsJSON reports whether the rows are JSON objects, of which each may add columns.
 func (s *Source) IsJSON() bool { return s.Format == JSONL || s.Format == JSON }

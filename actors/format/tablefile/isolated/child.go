@@ -2,28 +2,15 @@ package isolated
 
 import (
 	"bufio"
-	"encoding/gob"
 	"errors"
 	"io"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 
+	"github.com/open-autoglm/autoglm/actors/format/child"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 )
 
-// The arguments of a child. The name is what ps shows.
-const (
-	childName = "autoglm-table"
-	childFlag = "--autoglm-table-child"
-)
-
-// Exit codes of a child.
-const (
-	exitMemory = 71
-	exitTime   = 72
-)
+const childName = "autoglm-table"
 
 // openFile is a variable so that tests can inject faults into the child.
 var openFile = tablefile.OpenFile
@@ -31,22 +18,20 @@ var openFile = tablefile.OpenFile
 // init takes over a process that Open has started, before main. Programs that embed a node and test
 // binaries therefore need no code of their own for it.
 func init() {
-	if !slices.Equal(os.Args, []string{childName, childFlag}) {
+	parent := child.ParentOf(childName)
+	if parent == nil {
 		return
 	}
-	signal.Ignore(syscall.SIGTERM) // A service manager may signal all processes while the node drains.
-	c := &child{decoder: gob.NewDecoder(os.NewFile(3, "requests")), encoder: gob.NewEncoder(os.NewFile(4, "replies"))}
+	c := &server{parent: parent}
 	for {
 		q := c.receive()
 		c.send(c.serve(&q))
 	}
 }
 
-// child is the state of the child process.
-type child struct {
-	decoder  *gob.Decoder
-	encoder  *gob.Encoder
-	watchdog watchdog
+// server is the state of the child process.
+type server struct {
+	parent *child.Parent
 
 	source  *tablefile.Source
 	columns int // that the parent knows
@@ -58,24 +43,14 @@ type child struct {
 	writeErr  error
 }
 
-func (c *child) receive() (q request) {
-	c.transfer(func() error { return c.decoder.Decode(&q) })
+func (c *server) receive() (q request) {
+	c.parent.Receive(&q)
 	return q
 }
 
-func (c *child) send(r *reply) { c.transfer(func() error { return c.encoder.Encode(r) }) }
+func (c *server) send(r *reply) { c.parent.Send(r) }
 
-// transfer uses a pipe, which may take as long as the parent likes. An error means that the parent
-// is gone.
-func (c *child) transfer(f func() error) {
-	c.watchdog.paused.Lock()
-	defer c.watchdog.paused.Unlock()
-	if f() != nil {
-		os.Exit(1)
-	}
-}
-
-func (c *child) serve(q *request) *reply {
+func (c *server) serve(q *request) *reply {
 	r := &reply{Done: true}
 	err := c.write(&q.Values)
 	switch {
@@ -95,7 +70,7 @@ func (c *child) serve(q *request) *reply {
 			err = c.out.Flush()
 		}
 	}
-	if r.Err = failureOf(err); c.source != nil {
+	if r.Err = child.FailureOf(err); c.source != nil {
 		r.Notes = c.source.Notes
 		if columns := c.source.Columns(); len(columns) != c.columns {
 			r.Columns, c.columns = columns, len(columns)
@@ -104,9 +79,10 @@ func (c *child) serve(q *request) *reply {
 	return r
 }
 
-func (c *child) open(q *openRequest) (*description, error) {
-	c.watchdog.start(q.Limits, q.Size)
-	s, err := openFile(parentFile{io.NewSectionReader(&input{child: c, size: q.Size}, 0, q.Size)}, q.Name, q.Options)
+func (c *server) open(q *openRequest) (*description, error) {
+	c.parent.CountInput(q.Size)
+	c.parent.Watch(q.Limits)
+	s, err := openFile(parentFile{io.NewSectionReader(&input{server: c, size: q.Size}, 0, q.Size)}, q.Name, q.Options)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +96,7 @@ func (c *child) open(q *openRequest) (*description, error) {
 }
 
 // read fills c.rows with the next frame.
-func (c *child) read() (eof bool, err error) {
+func (c *server) read() (eof bool, err error) {
 	for c.rows.reset(); !c.rows.full(); {
 		row, err := c.source.Next()
 		if errors.Is(err, io.EOF) {
@@ -137,8 +113,8 @@ func (c *child) read() (eof bool, err error) {
 }
 
 // write writes one row for each row of values. Its first error is final.
-func (c *child) write(values *frame) error {
-	c.watchdog.bytes.Add(int64(len(values.Text)))
+func (c *server) write(values *frame) error {
+	c.parent.CountInput(int64(len(values.Text)))
 	rows := values.rows()
 	for i := 0; i < len(rows) && c.writeErr == nil; i++ {
 		c.writeErr = c.writer.Write(c.unwritten[i], rows[i])
@@ -148,7 +124,7 @@ func (c *child) write(values *frame) error {
 }
 
 // output writes to the io.Writer of the parent.
-type output struct{ *child }
+type output struct{ *server }
 
 // Write implements io.Writer.
 func (o output) Write(b []byte) (int, error) {
@@ -171,7 +147,7 @@ const (
 
 // input reads the file of the parent. A SectionReader keeps the reads within size.
 type input struct {
-	*child
+	*server
 	size   int64
 	blocks []block // the newest is the last
 }

@@ -12,5 +12,6 @@
 // the file through the pipe, so an encrypted file is not copied to disk. It inherits no settings
 // from the environment. It runs as the same user, so it is no security sandbox.
 //
-// Left to others: the formats (tablefile), and how many children run at once (actors/batch).
+// Left to others: the process and its limits (actors/format/child), the formats (tablefile), and
+// how many children run at once (actors/batch).
 package isolated

@@ -200,7 +200,7 @@ func TestAFailureWhileWritingIsNeverTakenForTheEnd(t *testing.T) {
 	in := tableOf(t, tablefile.CSV, 100_000)
 	gone := errors.New("the client has gone")
 	for want, fail := range map[error]func(*process, context.CancelCauseFunc) error{
-		ErrEnded:         func(p *process, _ context.CancelCauseFunc) error { return p.cmd.Process.Kill() },
+		ErrEnded:         func(p *process, _ context.CancelCauseFunc) error { return syscall.Kill(p.Pid(), syscall.SIGKILL) },
 		gone:             func(_ *process, cancel context.CancelCauseFunc) error { cancel(gone); return nil },
 		io.ErrShortWrite: func(*process, context.CancelCauseFunc) error { return io.ErrShortWrite },
 	} {
@@ -210,12 +210,13 @@ func TestAFailureWhileWritingIsNeverTakenForTheEnd(t *testing.T) {
 		err := rewrite(s, tablefile.CSV, writerFunc(func(b []byte) (int, error) {
 			err := fail(p, cancel)
 			if !errors.Is(want, io.ErrShortWrite) {
-				_, _ = io.Copy(io.Discard, p.replies) // until the child has ended
+				for p.Receive(new(reply), replyMax) == nil { // until the child has ended
+				}
 			}
 			return len(b), err
 		}))
 		require.ErrorIs(t, err, want)
-		require.NotNil(t, p.cmd.ProcessState, "the child has ended")
+		require.ErrorIs(t, syscall.Kill(p.Pid(), 0), syscall.ESRCH, "the child has ended")
 		cancel(nil)
 	}
 }
@@ -229,16 +230,11 @@ func TestAnErrorOfTheStorageIsNotBlamedOnTheFile(t *testing.T) {
 	require.Equal(t, syscall.EIO, err)
 }
 
-func TestAChildGetsNoSecretsAndEndsWithItsParent(t *testing.T) {
+func TestAChildGetsNoSecrets(t *testing.T) {
 	t.Setenv("AUTOGLM_ENCRYPTION_KEY", "secret")
 	s := mustOpen(t.Context(), t, []byte("a\n1\n"), "environment", DefaultLimits())
 	require.Contains(t, s.Notes, "GOMAXPROCS=2")
 	require.NotContains(t, strings.Join(s.Notes, " "), "secret")
-
-	p := s.Reader.(*remote).process
-	require.NoError(t, p.requests.Close()) // as the system does when the parent dies
-	require.Error(t, p.cmd.Wait())
-	require.Equal(t, 1, p.cmd.ProcessState.ExitCode())
 }
 
 // BenchmarkRewrite adds a column to a Parquet file of 1,000,000 rows, here and in a child.

@@ -2,10 +2,9 @@ package isolated
 
 import (
 	"encoding/binary"
-	"errors"
 
+	"github.com/open-autoglm/autoglm/actors/format/child"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
-	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 const (
@@ -52,7 +51,7 @@ type reply struct {
 	Output []byte
 
 	Done    bool
-	Err     *failure // With Rows, it follows them.
+	Err     *child.Failure // With Rows, it follows them.
 	Table   *description
 	Columns []string // if they have changed
 	Notes   []string
@@ -110,46 +109,3 @@ func (f *frame) rows() (rows [][]string) {
 	}
 	return rows
 }
-
-// failure is an error with its chain of causes, from which the functions of fault get the same
-// texts as from the original.
-type failure struct {
-	Fault *fault.Error // without Err; nil for an error of another type
-	Text  string
-	Cause *failure
-}
-
-func failureOf(err error) *failure {
-	if err == nil {
-		return nil
-	}
-	f, cause := &failure{Text: err.Error()}, errors.Unwrap(err)
-	switch e, ok := errors.AsType[*fault.Error](err); {
-	case ok && any(e) == any(err):
-		f.Fault = &fault.Error{Op: e.Op, Key: e.Key, Kind: e.Kind, Remedy: e.Remedy}
-	case ok && cause == nil: // The errors were joined.
-		cause = e
-	}
-	f.Cause = failureOf(cause)
-	return f
-}
-
-func (f *failure) err() error {
-	switch {
-	case f == nil:
-		return nil
-	case f.Fault == nil:
-		return &childError{f.Text, f.Cause.err()}
-	}
-	e := *f.Fault
-	e.Err = f.Cause.err()
-	return &e
-}
-
-type childError struct {
-	text  string
-	cause error
-}
-
-func (e *childError) Error() string { return e.text }
-func (e *childError) Unwrap() error { return e.cause }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/open-autoglm/autoglm/actors/format/child"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 )
 
@@ -13,7 +14,7 @@ import (
 // closed. The Source can have one Writer, which must be created before the first row is read, and
 // must get the rows in order.
 func Open(ctx context.Context, f tablefile.File, name string, o tablefile.Options, limits Limits) (*tablefile.Source, error) {
-	if !isExecutable() {
+	if !child.Possible() {
 		return tablefile.OpenFile(f, name, o)
 	}
 	size, err := f.Seek(0, io.SeekEnd)
@@ -28,7 +29,7 @@ func Open(ctx context.Context, f tablefile.File, name string, o tablefile.Option
 	r := &remote{process: p, file: f}
 	r.source = &tablefile.Source{Reader: r}
 	opened, err := r.call(request{Open: &openRequest{name, size, o, limits}})
-	if err = cmp.Or(err, opened.Err.err()); err != nil {
+	if err = cmp.Or(err, opened.Err.Err()); err != nil {
 		_ = r.Close() // The file was only read.
 		return nil, err
 	}
@@ -75,7 +76,7 @@ func (r *remote) call(q request) (answer reply, err error) {
 	}
 	if err != nil {
 		r.failed = err
-		r.process.stop()
+		r.process.Stop()
 		return reply{}, err
 	}
 	if r.source.Notes = answer.Notes; answer.Columns != nil {
@@ -102,7 +103,7 @@ func (r *remote) sendData(at extent) error {
 // do is call for a request whose only result is an error.
 func (r *remote) do(q request) error {
 	answer, err := r.call(q)
-	return cmp.Or(err, answer.Err.err())
+	return cmp.Or(err, answer.Err.Err())
 }
 
 // Columns implements tablefile.Reader. It includes the columns that rows which are read ahead add.
@@ -115,7 +116,7 @@ func (r *remote) Next() (tablefile.Row, error) {
 			return tablefile.Row{}, r.after
 		}
 		answer, err := r.call(request{Rows: true})
-		r.begun, r.rows, r.after = true, answer.Rows.rows(), cmp.Or(err, answer.Err.err())
+		r.begun, r.rows, r.after = true, answer.Rows.rows(), cmp.Or(err, answer.Err.Err())
 		if answer.EOF {
 			r.after = io.EOF
 		}
@@ -127,7 +128,7 @@ func (r *remote) Next() (tablefile.Row, error) {
 
 // Close implements tablefile.Reader. It returns when the child has ended.
 func (r *remote) Close() error {
-	r.process.stop()
+	r.process.Stop()
 	return r.file.Close()
 }
 

@@ -1,6 +1,6 @@
 //go:build !linux || race || asan || msan
 
-package isolated
+package child
 
 import "os"
 

@@ -1,6 +1,6 @@
 //go:build !race && !asan && !msan
 
-package isolated
+package child
 
 import (
 	"fmt"
@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// widenPipe lets a frame fit into a pipe, which saves context switches. A refusal costs only speed.
-func widenPipe(f *os.File) { _, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, dataBytes) }
+// widenPipe lets a message of 1 MiB fit into a pipe, which saves context switches. A refusal costs only speed.
+func widenPipe(f *os.File) { _, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, 1<<20) }
 
 // limitInKernel backs up the watchdog, which can be late. Where a step is not allowed, the watchdog
 // still works.
