@@ -326,7 +326,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		return err
 	}
 	n.openRevisions(saved)
-	n.toolHost.Provide(n.svc, n.collections, n.files, n.batches, n.fetcher, n.sys)
+	n.toolHost.Provide(n.svc, n.collections, n.files, n.batches, batchTables{n.batches}, n.fetcher, n.sys)
 	n.services = []background{n.revisions, n.schedules, n.sinks, n.feeds, n.batches, n.collections, n.sweeper, n.backups, n.sys.Usage}
 	if err := n.sys.Start(n.batches.Kind(), n.sinks.Kind(), n.feeds.Kind(), n.schedules.Kind(), n.revisions.Kind(),
 		backup.Kind(), n.recipes.Kind(), n.collections.Kind()); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool"
 	"github.com/open-autoglm/autoglm/actors/tool/flow"
+	"github.com/open-autoglm/autoglm/actors/tool/sqltool"
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/node/member"
 
@@ -120,7 +121,12 @@ func (n *Node) flowGate(what string) error {
 }
 
 // admitReport refuses a report that could only fail.
-func (n *Node) admitReport(_ context.Context, _ *task.Report) error { return n.flowGate("a report") }
+func (n *Node) admitReport(ctx context.Context, r *task.Report) error {
+	if err := n.flowGate("a report"); err != nil {
+		return err
+	}
+	return sqltool.AdmitTables(ctx, &n.toolHost, "report.tables", r.Tables)
+}
 
 // toolGate refuses an added kind of tool while a live node has not announced it. Such a node could
 // become the owner of the task, or claim one of its other steps.

@@ -217,6 +217,9 @@ func (s *Spec) checkFields() error {
 	if err := s.validateSteps(); err != nil {
 		return err
 	}
+	if err := s.validateDataTools(); err != nil {
+		return err
+	}
 	if err := s.validateReport(); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package task
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -28,12 +29,14 @@ type Table struct {
 	Encoding  string `json:"encoding,omitempty" doc:"Character set of a text file. Default: it is detected."`
 	HeaderRow int    `json:"header_row,omitempty" doc:"Row with the names of the columns, from 1. Default: it is guessed." minimum:"0"`
 	DateOrder string `json:"date_order,omitempty" doc:"Order in dates like 03/04/2025. Default: it is guessed." enum:"dmy,mdy"`
+	Decimal   string `json:"decimal,omitempty" doc:"Decimal separator in numbers like 1,234. Default: it is guessed." enum:"point,comma"`
 }
 
 // TablesSize returns the bytes of all texts in tables.
 func TablesSize(tables []Table) (n int) {
 	for _, t := range tables {
-		n += len(t.Name) + len(t.URL) + len(t.FileID) + len(t.BatchID) + len(t.SHA256) + len(t.Sheet) + len(t.Encoding) + len(t.DateOrder)
+		n += len(t.Name) + len(t.URL) + len(t.FileID) + len(t.BatchID) + len(t.SHA256)
+		n += len(t.Sheet) + len(t.Encoding) + len(t.DateOrder) + len(t.Decimal)
 	}
 	return n
 }
@@ -80,12 +83,34 @@ func (t *Table) validate(field string) error {
 		return InvalidField(field+".header_row", "is %d: use 1 or more", t.HeaderRow)
 	case t.DateOrder != "" && t.DateOrder != "dmy" && t.DateOrder != "mdy":
 		return InvalidField(field+".date_order", "is %.20q: use dmy or mdy", t.DateOrder)
+	case t.Decimal != "" && t.Decimal != "point" && t.Decimal != "comma":
+		return InvalidField(field+".decimal", "is %.20q: use point or comma", t.Decimal)
 	}
 	return checkURL(t.URL, field+".url", "http", "https", "file")
 }
 
 // IsData tells whether the table is the one at the data_url of its task.
 func (t *Table) IsData() bool { return t.URL == "" && t.FileID == "" && t.BatchID == "" }
+
+// NeedData tells whether a list of tables includes the one at data_url. An empty list does.
+func NeedData(tables []Table) bool {
+	return len(tables) == 0 || slices.ContainsFunc(tables, func(t Table) bool { return t.IsData() })
+}
+
+// DataTool is a Tool that can read the table at the data_url of its task.
+type DataTool interface {
+	ReadsData() bool
+}
+
+// validateDataTools refuses a step that reads data_url in a task without one.
+func (s *Spec) validateDataTools() error {
+	for field, t := range s.Tools() {
+		if reader, ok := t.(DataTool); ok && s.DataURL == "" && reader.ReadsData() {
+			return InvalidField(field, "has no table: set data_url, or give each of its tables a url, a file_id or a batch_id")
+		}
+	}
+	return nil
+}
 
 // MayReadURL refuses a file URL for every tenant except the operator's. field names the URL.
 func MayReadURL(url, field, tenantName string) error {

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// widenPipe lets a message of 1 MiB fit into a pipe, which saves context switches. A refusal costs only speed.
+// widenPipe lets a message of 1 MiB fit into a pipe, which saves context switches.
+// A refusal costs only speed.
 func widenPipe(f *os.File) { _, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, 1<<20) }
 
 // limitInKernel backs up the watchdog, which can be late. Where a step is not allowed, the watchdog

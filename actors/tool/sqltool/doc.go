@@ -6,7 +6,7 @@
 //
 //	data_url, URL, file, batch ── bytes ──► child: tablefile ─► typed ─► SQLite
 //	              │ SHA-256                   ▲ query     │ JSON
-//	Step ─► runner.Ready ─► pool of children ─┘           └─► runner.Do ─► Result
+//	Step ─► Runner.Ready ─► pool of children ─┘           └─► Runner.Do ─► Result
 //
 // Left to others: the types of columns (typed), file formats (actors/format/tablefile), and the
 // rules for URLs (actors/outbound/fetch).

@@ -20,7 +20,7 @@ type TableInfo struct {
 	Rows   int    `json:"rows"`   // without the rows of totals
 
 	// RowNumber names the column with the position of each row below the header, from 1. Like the
-	// columns of Periods, it is not in Columns, and SELECT * leaves it out.
+	// columns of Periods, it is not in Columns.
 	RowNumber string       `json:"row_number,omitempty"`
 	Columns   []ColumnInfo `json:"columns,omitempty"`
 	Notes     []Note       `json:"notes,omitempty"`

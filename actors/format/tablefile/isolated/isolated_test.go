@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/format/child"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -154,7 +155,7 @@ func TestErrorsKeepTheirWords(t *testing.T) {
 		words := func(err error) []any {
 			return []any{err.Error(), fault.KindOf(err), fault.Sentence(err), fault.Plain(err)}
 		}
-		require.Equal(t, words(want), words(failureOf(want).err()))
+		require.Equal(t, words(want), words(child.FailureOf(want).Err()))
 	}
 }
 

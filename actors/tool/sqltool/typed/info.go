@@ -22,13 +22,13 @@ const (
 	Year    = "year"
 )
 
-// ColumnInfo describes a column. The fields from Missing on are set only in a description.
+// ColumnInfo describes a column.
 type ColumnInfo struct {
 	Name string `json:"name"`
 	Type Type   `json:"type"`
 
-	// Unit is Percent, or the currency as the cells have it: a symbol like $ or ¥, or a code like
-	// EUR. It is empty if the cells have none, or different ones.
+	// Unit is Percent, or the currency of the cells: a symbol like $, € or ¥, or a code like
+	// CHF. It is empty if the cells have none, or different ones.
 	Unit     string `json:"unit,omitempty"`
 	Decimals int    `json:"decimals,omitempty"` // the most that a number has
 
@@ -71,14 +71,17 @@ type Note struct {
 
 // The values of Note.Code.
 const (
-	// NoteFile is a guess of the reader, like the character set or the header row. It has only Text.
+	// NoteFile is a guess of the reader, like the character set or the header row.
+	// It has only Text.
 	NoteFile = "file"
-	// NoteAmbiguousDates: Count dates of Column can be read in two ways. Assumed is dmy, mdy or ymd.
+	// NoteAmbiguousDates: Count dates of Column can be read in two ways.
+	// Assumed is dmy, mdy or ymd.
 	NoteAmbiguousDates = "ambiguous_dates"
-	// NoteAmbiguousNumbers: Count numbers like 1,234 can be read in two ways. Assumed is the decimal
-	// separator, "." or ",".
+	// NoteAmbiguousNumbers: Count numbers like 1,234 can be read in two ways. Assumed is the
+	// decimal separator, "." or ",".
 	NoteAmbiguousNumbers = "ambiguous_numbers"
-	// NoteUnreadable: Count cells do not have the type of Column, and are NULL. Assumed is the type.
+	// NoteUnreadable: Count cells do not have the type of Column, and are NULL.
+	// Assumed is the type.
 	NoteUnreadable = "unreadable_cells"
 	// NoteMixedUnits: Column has Count different currencies or units, which are the Examples.
 	NoteMixedUnits = "mixed_currencies"
@@ -86,6 +89,10 @@ const (
 	NoteTotals = "total_rows"
 	// NoteRepeatedHeaders: Count rows that repeat the header are left out.
 	NoteRepeatedHeaders = "repeated_headers"
+	// NoteFooters: Count remarks below the table, like "Source: ERP", are left out.
+	NoteFooters = "footer_rows"
+	// NoteSerialDates: Count numbers like 45720 in Column are read as dates of Excel.
+	NoteSerialDates = "serial_dates"
 	// NoteDuplicates: Count rows are equal to an earlier row. They are kept.
 	NoteDuplicates = "duplicate_rows"
 )
