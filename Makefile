@@ -53,6 +53,11 @@ MODEL ?= HuggingFaceTB/SmolLM2-1.7B-Instruct
 quality: build ## right answers, memory and time of a real MODEL (SmolLM2-1.7B), which is downloaded; the smallest models are in make test
 	@AUTOGLM_QUALITY=$(MODEL) go test -count=1 -v -timeout 60m -run 'TestQuality' ./cmd/autoglm
 
+SALES ?= ../shared/data/chinook-sales.csv
+.PHONY: quality-report
+quality-report: build ## a report on SALES (chinook-sales.csv) with a real MODEL; a script recomputes each of its numbers
+	@python3 -B tools/measure/report.py bin/autoglm $(MODEL) $(SALES)
+
 BROKERS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/autoglm/brokers
 BROKERS_TEST = AUTOGLM_BROKERS='$(abspath $(BROKERS_DIR))' AUTOGLM_MESSAGES=$(or $(MESSAGES),5000) \
 	go test -exec '$(CURDIR)/tools/brokers/isolate.sh' -count=1 -v -parallel 1 -timeout 120m

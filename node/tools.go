@@ -17,6 +17,8 @@ import (
 	"github.com/open-autoglm/autoglm/node/config"
 	"github.com/open-autoglm/autoglm/node/member"
 
+	_ "github.com/open-autoglm/autoglm/actors/report/compose" // the flow of reports
+
 	// The kinds of tools, one line for each. See package tool.
 	_ "github.com/open-autoglm/autoglm/actors/tool/httptool"   // http
 	_ "github.com/open-autoglm/autoglm/actors/tool/mcptool"    // mcp

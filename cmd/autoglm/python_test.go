@@ -47,7 +47,7 @@ func pinnedPython(t *testing.T) string {
 	return environment + "/bin/python"
 }
 
-// TestPythonStyle checks the Python package and the script of make peers with flake8 and mypy.
+// TestPythonStyle checks the Python package and the scripts of make targets with flake8 and mypy.
 func TestPythonStyle(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts Python")
@@ -57,11 +57,15 @@ func TestPythonStyle(t *testing.T) {
 	runPython(t, python, "", "flake8")
 	cache := "--cache-dir=" + t.TempDir()
 	runPython(t, python, "", "mypy", cache)
-	peers, err := filepath.Abs("../../tools/measure/peers.py")
-	require.NoError(t, err)
-	require.FileExists(t, peers) // also makes go test run again after a change
-	runPython(t, python, "", "flake8", peers)
-	runPython(t, python, "", "mypy", cache, "--python-version=3.10", peers)
+	var scripts []string
+	for _, name := range []string{"peers.py", "report.py", "check_report.py"} {
+		script, err := filepath.Abs("../../tools/measure/" + name)
+		require.NoError(t, err)
+		require.FileExists(t, script) // also makes go test run again after a change
+		scripts = append(scripts, script)
+	}
+	runPython(t, python, "", append([]string{"flake8"}, scripts...)...)
+	runPython(t, python, "", append([]string{"mypy", cache, "--python-version=3.10"}, scripts...)...)
 }
 
 // runPython runs a module in the folder of the package.
