@@ -89,6 +89,8 @@ const (
 	NoteTotals = "total_rows"
 	// NoteRepeatedHeaders: Count rows that repeat the header are left out.
 	NoteRepeatedHeaders = "repeated_headers"
+	// NoteUnits: the first row has no values, but at most units, and is left out.
+	NoteUnits = "units_row"
 	// NoteFooters: Count remarks below the table, like "Source: ERP", are left out.
 	NoteFooters = "footer_rows"
 	// NoteSerialDates: Count numbers like 45720 in Column are read as dates of Excel.

@@ -97,18 +97,21 @@ func (t *Table) drop(row int, n *Note, example string) {
 	n.add(example, 1)
 }
 
-// dropRemarks leaves out repeated headers, and remarks below the table.
+// dropRemarks leaves out repeated headers, a row of units, and remarks below the table.
 func (t *Table) dropRemarks(names []string) {
-	headers, footers := Note{Code: NoteRepeatedHeaders}, Note{Code: NoteFooters}
+	headers, units, footers := Note{Code: NoteRepeatedHeaders}, Note{Code: NoteUnits}, Note{Code: NoteFooters}
 	for row := range t.read {
 		if t.isHeader(row, names) {
 			t.drop(row, &headers, "")
+		} else if row == 0 && t.read > 1 && t.isUnits(row) {
+			t.drop(row, &units, "")
 		}
 	}
 	for row := t.read - 1; row > 0 && t.footer(row) != ""; row-- {
 		t.drop(row, &footers, t.footer(row))
 	}
 	t.Notes = appendNote(t.Notes, headers, "Rows that repeat the header are left out")
+	t.Notes = appendNote(t.Notes, units, "A first row without values, or with only units, is left out")
 	t.Notes = appendNote(t.Notes, footers, "Remarks below the table are left out")
 }
 

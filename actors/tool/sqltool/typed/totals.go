@@ -284,6 +284,16 @@ func (t *Table) isHeader(row int, names []string) bool {
 	return len(t.columns) > 1
 }
 
+// isUnits tells whether a row has no values, but at most units like "EUR" or "[kg]".
+func (t *Table) isUnits(row int) bool {
+	return len(t.columns) > 1 && !slices.ContainsFunc(t.columns, func(c *column) bool {
+		text := fold(c.text(c.cells[row]))
+		inner := strings.Trim(text, "[]()")
+		bracketed := len(inner) == len(text)-2 && !strings.ContainsFunc(inner, isDigit)
+		return !missingWords[text] && !bracketed && unitOf(inner) == ""
+	})
+}
+
 // footer returns the text of a row that is only a remark, like "Source: ERP".
 func (t *Table) footer(row int) string {
 	text := t.columns[0].text(t.columns[0].cells[row])
