@@ -337,6 +337,7 @@ autoglm table customers.csv --ask 'country=Country code of {City}' --out clean.c
 autoglm table customers.csv --ask 'phone_e164=Write {Phone} in E.164 format' --sample 20
 autoglm table mails.xlsx --ask 'Classify: {Text}' --columns 'topic; urgency: 1-5' --out done.xlsx
 autoglm table shops.csv --ask 'city=City of {Address}' --ask 'state=State of {city}' --save-recipe places.yaml
+autoglm table invoices/ --ask 'total=Total of this invoice: {text}' --ocr-model glm-ocr --out totals.csv
 autoglm table new.csv --recipe places.yaml --out new.xlsx`,
 	"task": `
 autoglm task explain a1`,

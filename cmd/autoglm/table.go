@@ -29,6 +29,7 @@ type tableFlags struct {
 	parameters           parameterFlags
 	recipe, save         string
 	out, format, answers string
+	documents            documentFlags
 
 	fromFlag []bool // for each question of the job; false: it is from the recipe
 	job      tablerun.Job
@@ -36,6 +37,9 @@ type tableFlags struct {
 
 const tableHelp = `Asks questions about each row of a CSV, TSV, JSON, XLSX or Parquet file (or -, standard input),
 or of a folder of Parquet parts, and writes the table with the answers as new columns.
+
+A folder of documents (PDF, DOCX, HTML, Markdown, text, images), or one document, is a table with
+the columns file and text. Images and scanned pages need --ocr-model.
 
 {Name} in a question stands for the cell in that column. It can also name a column that another
 question fills. A row is not asked about if all these cells are empty. If the table has a column
@@ -87,6 +91,8 @@ func (f *tableFlags) addJobFlags(app *cli.App, cmd *cobra.Command) {
 	flags.StringVar(&f.given.Encoding, "encoding", "", "`character set` of a text file, like gb18030 (default: it is detected)")
 	flags.IntVar(&f.given.HeaderRow, "header-row", 0, "the column names are in row `N`, counted from 1 (default: a guess)")
 	flags.BoolVar(&f.given.NoHeader, "no-header", false, "the first row is data; the columns are column_1, column_2 and so on")
+	flags.BoolVar(&f.documents.perPage, "per-page", false, "for documents: one row for each page, with the column page")
+	ocrModelFlag(cmd, &f.documents.ocrModel)
 	flags.StringVar(&f.answers, "answers", "",
 		"`file` that stands for a separate set of answers (default: the shared answers of the tenant)")
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
@@ -106,6 +112,9 @@ func (f *tableFlags) run(ctx context.Context, app *cli.App, args []string) (err 
 		return f.saveRecipe(app, "")
 	}
 	path := args[0]
+	if err := f.findDocuments(app, path); err != nil {
+		return err
+	}
 	if err := f.checkOutput(path); err != nil {
 		return err
 	}
@@ -190,6 +199,9 @@ func (f *tableFlags) checkOutput(path string) error {
 func (f *tableFlags) watchJob(ctx context.Context, app *cli.App) (tablerun.Count, error) {
 	f.job.Server, f.job.Every, f.job.Waiting = app.Server, batchEvery, (&waitNotice{app: app}).show
 	f.job.Note = func(note string) { printNote(app, note) }
+	if err := f.readDocuments(ctx, app); err != nil {
+		return tablerun.Count{}, err
+	}
 	var p *cli.Progress
 	shown := 0
 	f.job.Progress = func(n tablerun.Count) {
@@ -240,14 +252,21 @@ func (f *tableFlags) runJob(ctx context.Context, app *cli.App) error {
 		return &cli.TasksError{Text: fmt.Sprintf("%d questions have no answer: see the column %s; run the command again to ask them again",
 			cmp.Or(n.Failed, n.FailedCells), columns.ErrorsColumn)}
 	}
-	return nil
+	return documentsError(n.Documents)
 }
 
 func (f *tableFlags) printSummary(app *cli.App, n tablerun.Count, took time.Duration) error {
 	if app.JSON() && f.out != "" {
-		return app.PrintJSON(map[string]any{"file": f.out, "job": n.Job, "rows": n.Rows, "failed_rows": n.FailedRows, "cells": n.Cells,
+		summary := map[string]any{"file": f.out, "job": n.Job, "rows": n.Rows, "failed_rows": n.FailedRows, "cells": n.Cells,
 			"failed_cells": n.FailedCells, "asked": n.Questions, "answered": n.Answered, "failed": n.Failed, "reused": n.Reused,
-			"same": n.Same, "warned": n.Warned, "prompt_tokens": n.InputTokens, "completion_tokens": n.OutputTokens, "cost": n.Cost})
+			"same": n.Same, "warned": n.Warned, "prompt_tokens": n.InputTokens, "completion_tokens": n.OutputTokens, "cost": n.Cost}
+		if n.Documents.Files > 0 {
+			summary["documents"] = n.Documents
+		}
+		return app.PrintJSON(summary)
+	}
+	if f.documents.namedOutput {
+		defer fmt.Fprintln(app.Err, "the table is in", f.out)
 	}
 	if n.Job != "" {
 		line := fmt.Sprintf("job %s: %d of %d cells have an answer", n.Job, n.Cells-n.FailedCells, n.Cells)
@@ -311,7 +330,7 @@ func summaryOf(n tablerun.Count) string {
 
 // write writes the table; a file appears under its name when it is whole.
 func (f *tableFlags) write(app *cli.App, n tablerun.Count) error {
-	notes := columns.Notes{Errors: n.FailedCells > 0, Warnings: n.Warned > 0}
+	notes := columns.Notes{Errors: n.FailedCells+n.Documents.FailedRows > 0, Warnings: n.Warned+n.Documents.WarnedRows > 0}
 	if f.out == "" {
 		return f.job.Write(app.Out, f.format, notes, tablefile.WriterOptions{})
 	}
@@ -354,7 +373,7 @@ func (f *tableFlags) showSample(ctx context.Context, app *cli.App, n tablerun.Co
 	if err == nil {
 		err = tab.Write(app.Out)
 	}
-	if err != nil || n.Cells == n.FailedCells {
+	if err != nil || n.Cells == n.FailedCells || f.documents.sampled {
 		return err
 	}
 	e, err := f.job.Estimate(ctx)

@@ -23,6 +23,11 @@ const noticeHead = `The programs of Open-AutoGLM contain the libraries below, wh
 
 The programs for Linux also contain the GNU C Library (LGPL 2.1 or later), and glm-worker contains libstdc++ and libgcc (GPL 3 with the GCC
 Runtime Library Exception), as Debian distributes them. The project's source builds the programs with other versions of them.
+
+autoglm contains PDFium as a WebAssembly module, from github.com/klippa-app/go-pdfium: Copyright 2014 The PDFium Authors, under the BSD
+3-Clause and Apache 2.0 licences (https://pdfium.googlesource.com/pdfium/+/main/LICENSE). PDFium contains Abseil, Anti-Grain Geometry,
+FreeType, ICU, Little CMS, libjpeg-turbo, OpenJPEG and zlib, whose licences are in its folder third_party. Portions of this software are
+copyright The FreeType Project (www.freetype.org). This software is based in part on the work of the Independent JPEG Group.
 `
 
 // copyright names the project's own licence.

@@ -294,16 +294,30 @@ func (q *Questions) addedWith(columns []string, notes Notes) []tablefile.Added {
 
 // Write writes a row with an Answer for each Ask.
 func (w *Writer) Write(row tablefile.Row, answers []Answer) error {
+	return w.WriteWithNotes(row, answers, RowNotes{})
+}
+
+// RowNotes are an error and a warning about a row itself, such as a document that was not read.
+type RowNotes struct{ Error, Warning string }
+
+// WriteWithNotes is Write with notes that precede those of the answers.
+func (w *Writer) WriteWithNotes(row tablefile.Row, answers []Answer, notes RowNotes) error {
 	values, failures := w.q.Values(w.source.Columns(), row, answers)
 	if w.notes.Errors {
-		reasons := make([]string, len(failures))
-		for i, f := range failures {
-			reasons[i] = f.Column + ": " + f.Reason
+		var reasons []string
+		if notes.Error != "" {
+			reasons = append(reasons, notes.Error)
+		}
+		for _, f := range failures {
+			reasons = append(reasons, f.Column+": "+f.Reason)
 		}
 		values = append(values, strings.Join(reasons, "; "))
 	}
 	if w.notes.Warnings {
 		var warnings []string
+		if notes.Warning != "" {
+			warnings = append(warnings, notes.Warning)
+		}
 		for i, a := range answers {
 			if a.Warning != "" {
 				warnings = append(warnings, w.q.Asks[i].Columns[0].Name+": "+a.Warning)

@@ -43,9 +43,10 @@ type Options struct {
 	Encoding string        // of text and HTML; "": it is declared in the file, or guessed
 	Timeout  time.Duration // 0: two minutes
 
-	// Scan receives the image of each unread page that has one, with the index of the page in
-	// Document.Pages. Its time does not count. Its error ends Read, and is returned unchanged.
-	Scan func(index int, image Image) error
+	// Scan is called for each unread page that can be drawn, with its index in Document.Pages. It
+	// may call draw before it returns. Its error ends Read. Each draw has a time limit of its own,
+	// and the rest of Scan has none.
+	Scan func(index int, draw func() (Image, error)) error
 }
 
 // reading is one call of Read.
@@ -57,7 +58,7 @@ type reading struct {
 	since   time.Time
 	data    []byte
 	doc     Document
-	scanErr error
+	scanErr error // of Options.Scan, which Read returns unchanged
 }
 
 var readers = make(chan struct{}, readersMax)
@@ -145,19 +146,24 @@ func (r *reading) pause() (resume func()) {
 	}
 }
 
-// scan passes the image of the newest page to Options.Scan. Drawing has a time limit of its own.
+// scan offers the image of the newest page to Options.Scan.
 func (r *reading) scan(draw func() (Image, error)) error {
 	if r.Scan == nil {
 		return nil
 	}
 	defer r.pause()()
-	r.timer.Reset(r.Timeout)
-	image, err := draw()
-	if r.timer.Stop(); err != nil {
-		return err
+	var drawErr error
+	err := r.Scan(len(r.doc.Pages)-1, func() (image Image, _ error) {
+		r.timer.Reset(r.Timeout)
+		defer r.timer.Stop()
+		image, drawErr = draw()
+		return image, drawErr
+	})
+	if drawErr != nil {
+		return drawErr
 	}
-	r.scanErr = r.Scan(len(r.doc.Pages)-1, image)
-	return r.scanErr
+	r.scanErr = err
+	return err
 }
 
 // onePage finishes a format without pages. ifEmpty is the reason for Page.Unread if there is no

@@ -18,7 +18,7 @@ var (
 	declaredCharset = regexp.MustCompile(`(?i)<(?:meta[^>]+charset|\?xml[^>]+encoding)\s*=\s*["']?([\w-]+)`)
 	hiddenStyle     = regexp.MustCompile(`(?i)display\s*:\s*none`)
 
-	omittedTags   = setOf("script style nav noscript template svg iframe noframes noembed select button title")
+	omittedTags   = setOf("script style nav noscript template svg iframe noframes noembed select button title del")
 	omittedRoles  = setOf("navigation search")
 	voidTags      = setOf("area base br col embed hr img input link meta param source track wbr")
 	paragraphTags = setOf("p pre blockquote section article main header footer aside figure hr dl form fieldset address details")
@@ -61,7 +61,8 @@ type htmlReader struct {
 // as the file.
 func readHTML(r *reading) error {
 	declared := ""
-	if m := declaredCharset.FindSubmatch(r.data[:min(len(r.data), sampleBytes)]); m != nil && !bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
+	m := declaredCharset.FindSubmatch(r.data[:min(len(r.data), sampleBytes)])
+	if m != nil && !bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) { // textio recognizes these by the content.
 		declared = string(m[1])
 	}
 	text, err := r.decode(declared)
@@ -183,14 +184,15 @@ func (h *htmlReader) begin(e *element, attributes map[string]string) {
 		h.startCell()
 		h.merge(number("colspan"), number("rowspan"))
 	default:
-		h.separate(e.tag)
+		h.separate(*e)
 	}
 }
 
-func (h *htmlReader) separate(tag string) {
-	if paragraphTags[tag] {
+// separate writes the start or the end of an element that only divides the text.
+func (h *htmlReader) separate(e element) {
+	if paragraphTags[e.tag] && e.lists == 0 {
 		h.block(2)
-	} else if lineTags[tag] {
+	} else if paragraphTags[e.tag] || lineTags[e.tag] {
 		h.block(1)
 	}
 }
@@ -218,7 +220,7 @@ func (h *htmlReader) closeFrom(index int) {
 		case "tr":
 			h.endRow()
 		default:
-			h.separate(e.tag)
+			h.separate(e)
 		}
 	}
 	h.open = h.open[:index]

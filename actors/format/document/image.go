@@ -24,10 +24,12 @@ import (
 
 const (
 	// ImageBytesMax bounds an Image, so that it fits into one task as a data URL.
-	ImageBytesMax = 700_000
+	ImageBytesMax = 2_000_000
 
 	// imagePixelsMax bounds an Image. A page of A4 or Letter at 200 dpi is just below it.
 	imagePixelsMax = 4_000_000
+
+	tiffEntryBytes = 12
 )
 
 // readImage reads an image file. Only TIFF has pages.
@@ -76,6 +78,7 @@ func prepareImage(data []byte, format string) (Image, error) {
 	if err != nil {
 		return Image{}, damaged("image", err)
 	}
+	correctFax(source, data)
 	size, turns := source.Bounds().Size(), quarterTurns(data)
 	opaque, _ := source.(interface{ Opaque() bool })
 	if (format == "jpeg" || format == "png") && len(data) <= ImageBytesMax && size.X*size.Y <= imagePixelsMax &&
@@ -124,21 +127,43 @@ func transform(source image.Image, scale float64, turns int) image.Image {
 	return out
 }
 
+// Tags of TIFF and Exif.
+const (
+	tagCompression = 0x103 // 3 and 4 are the compressions of fax machines.
+	tagPhotometric = 0x106 // 1 means that a zero bit is black.
+	tagOrientation = 0x112
+)
+
 // quarterTurns returns the clockwise turns that the Exif orientation of a photo asks for.
 func quarterTurns(data []byte) int {
-	const orientationTag, entryBytes = 0x112, 12
 	if !isTIFF(data) {
-		start := bytes.Index(data[:min(len(data), sampleBytes)], []byte("Exif\x00\x00"))
-		if start < 0 || !isTIFF(data[start+6:]) {
-			return 0
+		if start := bytes.Index(data[:min(len(data), sampleBytes)], []byte("Exif\x00\x00")); start >= 0 {
+			data = data[start+6:]
 		}
-		data = data[start+6:]
+	}
+	return map[uint16]int{6: 1, 3: 2, 8: 3}[tiffValue(data, tagOrientation)]
+}
+
+// correctFax inverts a fax in which zero is black, because the TIFF decoder takes zero for white.
+func correctFax(source image.Image, data []byte) {
+	compression := tiffValue(data, tagCompression)
+	if gray, ok := source.(*image.Gray); ok && (compression == 3 || compression == 4) && tiffValue(data, tagPhotometric) == 1 {
+		for i := range gray.Pix {
+			gray.Pix[i] ^= 0xff
+		}
+	}
+}
+
+// tiffValue returns a number of 16 bits from the directory to which the header points, or 0.
+func tiffValue(data []byte, tag uint16) uint16 {
+	if !isTIFF(data) {
+		return 0
 	}
 	order := tiffOrder(data)
 	entries, _ := tiffDirectory(data, order.Uint32(data[4:]))
-	for entry := range slices.Chunk(entries, entryBytes) {
-		if order.Uint16(entry) == orientationTag {
-			return map[uint16]int{6: 1, 3: 2, 8: 3}[order.Uint16(entry[8:])]
+	for entry := range slices.Chunk(entries, tiffEntryBytes) {
+		if order.Uint16(entry) == tag {
+			return order.Uint16(entry[8:])
 		}
 	}
 	return 0
@@ -171,7 +196,7 @@ func tiffDirectory(data []byte, offset uint32) (entries []byte, next uint32) {
 	if start > int64(len(data)) {
 		return nil, 0
 	}
-	end := start + 12*int64(order.Uint16(data[offset:]))
+	end := start + tiffEntryBytes*int64(order.Uint16(data[offset:]))
 	if end+4 > int64(len(data)) {
 		return nil, 0
 	}

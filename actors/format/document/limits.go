@@ -42,7 +42,8 @@ func tooManyPages() error {
 }
 
 func damaged(format string, cause error) error {
-	return fault.New(fault.Invalid, op, "", "the %s is damaged: %w", format, cause).WithRemedy("get a new copy, or open it and save it again")
+	return fault.New(fault.Invalid, op, "", "the %s is damaged: %w", format, cause).
+		WithRemedy("get a new copy, or open it and save it again")
 }
 
 func protected() error {

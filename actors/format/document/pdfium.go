@@ -5,6 +5,7 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/klippa-app/go-pdfium"
 	"github.com/klippa-app/go-pdfium/webassembly"
@@ -26,18 +27,37 @@ var (
 	errCompile  error
 )
 
+// codeCache is the folder that CacheCode has set.
+var codeCache atomic.Pointer[string]
+
+// CacheCode keeps the compiled PDFium in a folder, so that later processes start at once. Only the
+// user may be able to write there. It has no effect after the first PDF.
+func CacheCode(dir string) { codeCache.Store(&dir) }
+
 func compilePDFium() {
 	defer close(compiled)
-	pdfiumPool, errCompile = webassembly.Init(webassembly.Config{
-		Context:  experimental.WithCompilationWorkers(context.Background(), runtime.GOMAXPROCS(0)),
-		MaxTotal: readersMax,
-		FSConfig: wazero.NewFSConfig(), // Without this, the module could read all files.
-		Stdout:   io.Discard,
-		Stderr:   io.Discard,
-		RuntimeConfig: wazero.NewRuntimeConfig().
-			WithCoreFeatures(api.CoreFeaturesV2 | experimental.CoreFeaturesExceptionHandling).
-			WithMemoryLimitPages(pdfMemoryMax / wasmPageBytes).
-			WithCloseOnContextDone(true), // This also lets the garbage collector interrupt a long loop.
+	config := wazero.NewRuntimeConfig().
+		WithCoreFeatures(api.CoreFeaturesV2 | experimental.CoreFeaturesExceptionHandling).
+		WithMemoryLimitPages(pdfMemoryMax / wasmPageBytes).
+		WithCloseOnContextDone(true) // This also lets the garbage collector interrupt a long loop.
+	if dir := codeCache.Load(); dir != nil { // A cache that is damaged or cannot be written is not used.
+		if cache, err := wazero.NewCompilationCacheWithDir(*dir); err == nil {
+			if pdfiumPool, err = newPool(config.WithCompilationCache(cache)); err == nil {
+				return
+			}
+		}
+	}
+	pdfiumPool, errCompile = newPool(config)
+}
+
+func newPool(config wazero.RuntimeConfig) (pdfium.Pool, error) {
+	return webassembly.Init(webassembly.Config{
+		Context:       experimental.WithCompilationWorkers(context.Background(), runtime.GOMAXPROCS(0)),
+		MaxTotal:      readersMax,
+		FSConfig:      wazero.NewFSConfig(), // Without this, the module could read all files.
+		Stdout:        io.Discard,
+		Stderr:        io.Discard,
+		RuntimeConfig: config,
 	})
 }
 

@@ -138,7 +138,7 @@ func listParts(dir string, note func(format string, args ...any)) (paths []strin
 		return nil
 	})
 	if err == nil && len(paths) == 0 {
-		err = refused("name a file, or a folder of Parquet parts", "is a folder without Parquet files")
+		err = refused("name a file, or a folder of documents or of Parquet parts", "is a folder without Parquet files")
 	}
 	keys := make(map[string]string, len(paths))
 	for _, p := range paths {

@@ -35,9 +35,17 @@ func (j *Job) Options() tablefile.Options {
 		Wanted: j.Questions.Wanted(), Flags: true, PagesMax: pagesMax}
 }
 
+// open returns the rows of the table file, or those of the documents.
+func (j *Job) open() (*tablefile.Source, error) {
+	if j.documents != nil {
+		return j.documents.open()
+	}
+	return tablefile.Open(j.Path, j.Options())
+}
+
 // readCells converts the table, and checks the questions and the output against it.
 func (j *Job) readCells() error {
-	source, err := tablefile.Open(j.Path, j.Options())
+	source, err := j.open()
 	if err != nil {
 		return err
 	}
@@ -51,7 +59,7 @@ func (j *Job) readCells() error {
 	j.cells = c
 	hash := sha256.New()
 	var encoder rowEncoder
-	for {
+	for number := 1; ; number++ {
 		row, err := source.Next()
 		if errors.Is(err, io.EOF) {
 			break
@@ -62,6 +70,9 @@ func (j *Job) readCells() error {
 		if err != nil {
 			return err
 		}
+		if j.documents.notesOf(number).Error != "" {
+			continue
+		}
 		line := encoder.encode(source.Columns(), row.Cells)
 		if _, err := c.Write(line); err != nil {
 			return err
@@ -71,7 +82,9 @@ func (j *Job) readCells() error {
 	}
 	c.names, c.hash = source.Columns(), hash.Sum(nil)
 	c.wide = c.wide || slices.ContainsFunc(c.names, columns.Wide)
-	if err := j.check(source); err != nil {
+	if j.documents != nil { // CheckDocumentColumns has checked the questions and the output.
+		c.format = tablefile.CSV
+	} else if err := j.check(source); err != nil {
 		return err
 	}
 	j.note(slices.Concat(source.Notes, j.Questions.Notes(c.names))...)

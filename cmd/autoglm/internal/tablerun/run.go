@@ -36,6 +36,8 @@ type Job struct {
 	Note     func(note string)    // is called once for each note
 	Waiting  func(*client.Batch)  // is called at each look, to show why the batch waits
 
+	documents *documentTable // nil if the rows are those of a table file
+
 	cells   *cells // the table as it is uploaded
 	file    string // id of the upload
 	answers *spool // an answeredRow for each row that the server has planned
@@ -63,6 +65,8 @@ type Count struct {
 
 	client.BatchUsage
 
+	Documents DocumentCount // zero if the rows are those of a table file
+
 	Format string // of the table
 	Wide   bool   // The table or an answer has characters beyond ASCII.
 
@@ -81,6 +85,9 @@ func (j *Job) Run(ctx context.Context) (c Count, err error) {
 		c, err = j.ask(ctx)
 	}
 	c.Rows, c.Format, c.Wide = j.cells.rows, j.cells.format, c.Wide || j.cells.wide
+	if d := j.documents; d != nil {
+		c.Rows, c.FailedRows, c.Documents, c.Wide = d.rows, c.FailedRows+d.count.FailedRows, d.count, c.Wide || d.wide
+	}
 	return c, err
 }
 
@@ -88,6 +95,9 @@ func (j *Job) Run(ctx context.Context) (c Count, err error) {
 func (j *Job) Close() (err error) {
 	if j.cells != nil {
 		err = j.cells.close()
+	}
+	if j.documents != nil {
+		err = errors.Join(err, j.documents.close())
 	}
 	if j.answers != nil {
 		err = errors.Join(err, j.answers.close())

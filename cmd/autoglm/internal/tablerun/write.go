@@ -77,7 +77,7 @@ func (j *Job) count(row client.Row, c *Count) []columns.Answer {
 
 // Write writes the table with the answers.
 func (j *Job) Write(w io.Writer, format string, notes columns.Notes, o tablefile.WriterOptions) error {
-	source, err := tablefile.Open(j.Path, j.Options())
+	source, err := j.open()
 	if err != nil {
 		return err
 	}
@@ -88,18 +88,21 @@ func (j *Job) Write(w io.Writer, format string, notes columns.Notes, o tablefile
 		return err
 	}
 	unasked := make([]columns.Answer, len(j.Questions.Asks))
-	err = j.join(source, func(_ int, row tablefile.Row, answers []columns.Answer) error {
+	err = j.join(source, func(number int, row tablefile.Row, answers []columns.Answer) error {
 		if answers == nil {
 			answers = unasked
 		}
-		return out.Write(row, answers)
+		if j.documents != nil && format == tablefile.XLSX {
+			row = j.cutForWorkbook(row)
+		}
+		return out.WriteWithNotes(row, answers, j.documents.notesOf(number))
 	})
 	return errors.Join(err, out.Close())
 }
 
 // Sample calls f with each row that was asked about.
 func (j *Job) Sample(f func(number int, row tablefile.Row, answers []columns.Answer)) error {
-	source, err := tablefile.Open(j.Path, j.Options())
+	source, err := j.open()
 	if err != nil {
 		return err
 	}
@@ -127,10 +130,18 @@ func (j *Job) join(source *tablefile.Source, f func(number int, row tablefile.Ro
 		WithRemedy("run the command again; the answers are kept")
 	var encoder rowEncoder
 	var next answeredRow
+	omitted := 0 // rows so far that were not uploaded; the server does not count them
 	for number, in := 1, gob.NewDecoder(stored); ; number++ {
 		row, err := source.Next()
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
+		}
+		if j.documents.notesOf(number).Error != "" {
+			if err := f(number, row, nil); err != nil {
+				return err
+			}
+			omitted++
+			continue
 		}
 		line, errLine := uploaded.ReadBytes('\n')
 		switch {
@@ -141,7 +152,7 @@ func (j *Job) join(source *tablefile.Source, f func(number int, row tablefile.Ro
 		case err != nil || !bytes.Equal(line, encoder.encode(source.Columns(), row.Cells)):
 			return changed
 		}
-		if next.Number < number {
+		if next.Number < number-omitted {
 			next = answeredRow{}
 			if err := in.Decode(&next); errors.Is(err, io.EOF) {
 				next.Number = j.cells.rows + 1
@@ -150,7 +161,7 @@ func (j *Job) join(source *tablefile.Source, f func(number int, row tablefile.Ro
 			}
 		}
 		var answers []columns.Answer
-		if next.Number == number {
+		if next.Number == number-omitted {
 			answers = next.Answers
 		}
 		if err := f(number, row, answers); err != nil {
