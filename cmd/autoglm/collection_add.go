@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,6 +19,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/collection/extract"
 	"github.com/open-autoglm/autoglm/actors/format/document"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
+	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/ocr"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -28,6 +30,7 @@ const uploadGroupFiles, uploadGroupBytes = 500, 4 << 20
 
 func newCollectionAdd(app *cli.App) *cobra.Command {
 	var options client.CollectionOptions
+	var ocrModel string
 	cmd := &cobra.Command{
 		Use: "add NAME PATH...", Short: "Add files and folders to a collection", Args: cobra.MinimumNArgs(1),
 		Long: "Reads text, Markdown, HTML, PDF, DOCX, and tables with a text column. Creates the collection if necessary.\n" +
@@ -37,7 +40,7 @@ func newCollectionAdd(app *cli.App) *cobra.Command {
 			if len(args) == 1 && options.EmbeddingModel == "" {
 				return cli.Usage("no files: give at least one file or folder after the name of the collection")
 			}
-			a := &collectionAdder{app: app, name: args[0], options: options, counts: map[string]int{}}
+			a := &collectionAdder{app: app, name: args[0], options: options, ocrModel: ocrModel, counts: map[string]int{}}
 			return a.run(cmd.Context(), args[1:])
 		},
 	}
@@ -46,6 +49,7 @@ func newCollectionAdd(app *cli.App) *cobra.Command {
 	cmd.Flags().StringVar(&options.TitleColumn, "title-column", "", "`column` of tables with the title (default: title)")
 	cmd.Flags().StringVar(&options.EmbeddingModel, "embedding-model", "",
 		"`model` for the embeddings of the collection, or none (default: a served embedding model)")
+	ocrModelFlag(cmd, &ocrModel)
 	return cmd
 }
 
@@ -66,6 +70,9 @@ type collectionAdder struct {
 	client  *client.Client
 	name    string
 	options client.CollectionOptions
+
+	ocrModel    string
+	failedPages int // whose recognition has failed
 
 	counts      map[string]int // of files, by status
 	skipped     int
@@ -155,6 +162,18 @@ func (a *collectionAdder) find(args []string) (paths []string, err error) {
 func (a *collectionAdder) sendAll(ctx context.Context, paths []string, stored map[string]wire.CollectionFile) error {
 	var group []client.CollectionUpload
 	size := 0
+	enqueue := func(upload client.CollectionUpload) (err error) {
+		bytes := len(upload.Data)
+		for _, text := range upload.Pages {
+			bytes += len(text)
+		}
+		if len(group) == uploadGroupFiles || len(group) > 0 && size+bytes > uploadGroupBytes {
+			err, group, size = a.send(ctx, group), nil, 0
+		}
+		group, size = append(group, upload), size+bytes
+		return err
+	}
+	var documents []string // that may have pages to recognize
 	for _, path := range paths {
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -164,20 +183,46 @@ func (a *collectionAdder) sendAll(ctx context.Context, paths []string, stored ma
 		switch {
 		case err != nil:
 			err = a.report(wire.CollectionFile{Source: upload.Source, Status: "failed", Error: wire.ProblemOf(err)})
+		case a.ocrModel != "" && document.Supported(path) && (len(old.Unread) > 0 || !a.same(old, upload)):
+			documents = append(documents, path)
 		case a.same(old, upload):
 			old.Status = "unchanged"
 			err = a.report(old)
 		default:
-			if len(group) == uploadGroupFiles || len(group) > 0 && size+len(upload.Data) > uploadGroupBytes {
-				err, group, size = a.send(ctx, group), nil, 0
-			}
-			group, size = append(group, upload), size+len(upload.Data)
+			err = enqueue(upload)
 		}
 		if err != nil {
 			return err
 		}
 	}
+	if err := a.recognize(ctx, documents, enqueue); err != nil {
+		return err
+	}
 	return a.send(ctx, group) // Without files, the request still sets the embedding model.
+}
+
+// recognize has a model read the scanned pages of documents, and passes each document on with them.
+// The node reads the document again, and reports it if it cannot be read.
+func (a *collectionAdder) recognize(ctx context.Context, paths []string, enqueue func(client.CollectionUpload) error) error {
+	cachePDFCode()
+	reader := &ocr.Reader{Model: a.ocrModel, Client: a.client, Warn: func(warning string) { printNote(a.app, warning) }}
+	return reader.ReadAll(ctx, paths, func(index int, result ocr.Result) error {
+		upload, err := readUpload(paths[index])
+		if err != nil {
+			return a.report(wire.CollectionFile{Source: upload.Source, Status: "failed", Error: wire.ProblemOf(err)})
+		}
+		if sum := sha256.Sum256(upload.Data); slices.Equal(sum[:], result.SHA256) { // The file may have changed meanwhile.
+			upload.Pages = map[int]string{}
+			for _, index := range result.Recognized {
+				upload.Pages[index+1] = result.Pages[index].Text
+			}
+		}
+		if a.failedPages += len(result.Failed); len(result.Failed) > 0 {
+			first := result.Failed[0]
+			fmt.Fprintln(a.app.Err, cli.OneLine(fmt.Sprintf("%s: page %d: %s", upload.Source, first+1, result.Pages[first].Unread)))
+		}
+		return enqueue(upload)
+	})
 }
 
 func readUpload(path string) (u client.CollectionUpload, err error) {
@@ -275,6 +320,9 @@ func (a *collectionAdder) summarize(ctx context.Context, files int) error {
 	}
 	if failed := a.counts["failed"]; failed > 0 {
 		return &cli.TasksError{Text: fmt.Sprintf("%d of %s could not be added", failed, countOf(files, "file"))}
+	}
+	if a.failedPages > 0 {
+		return &cli.TasksError{Text: "the recognition of " + countOf(a.failedPages, "page") + " has failed: run the command again"}
 	}
 	return nil
 }

@@ -47,6 +47,9 @@ func (f *tableFlags) findDocuments(app *cli.App, path string) error {
 	if path != "-" {
 		d.found = tablerun.FindDocuments(path, f.job.Questions.Wanted(), f.job.Options())
 	}
+	if d.found != nil && f.out == "" && t.Sample == 0 && cli.IsTTY(app.Out) {
+		f.out, d.namedOutput = outputNameFor(path, f.format), true
+	}
 	_, missing := os.Stat(path)
 	switch {
 	case d.found == nil && (d.perPage || d.ocrModel != "") && (missing == nil || path == "-"):
@@ -60,9 +63,6 @@ func (f *tableFlags) findDocuments(app *cli.App, path string) error {
 	case f.out != "" && f.out != "-" && tablerun.IsWithin(f.out, path) &&
 		(document.Supported(f.out) || tablefile.FormatOf(f.out) == "" || tablefile.FormatOf(f.out) == tablefile.Parquet):
 		return cli.Usage("--out is %q, which the next run would read as input: write it outside of %s, or name it .csv", f.out, path)
-	}
-	if f.out == "" && t.Sample == 0 && cli.IsTTY(app.Out) {
-		f.out, d.namedOutput = outputNameFor(path, f.format), true
 	}
 	if t.Sample > 0 && d.ocrModel != "" && t.Sample < len(d.found.Files) { // A sample must not pay for all scans.
 		d.found.Sample(t.Sample)

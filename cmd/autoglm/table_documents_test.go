@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/xuri/excelize/v2"
 
+	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node"
 )
 
@@ -168,4 +169,27 @@ $`, out)
 		require.Contains(t, told, counts)
 		require.EqualValues(t, 6, e.images.Load(), "only the two failed pages are sent again")
 	}
+}
+
+func TestScansInACollection(t *testing.T) {
+	e := &imageEngine{t: t}
+	server := httptest.NewServer(e)
+	t.Cleanup(server.Close)
+	x := newTables(t, node.EngineConfig{URL: server.URL + "/v1"})
+	in := x.folder("in", map[string]string{"1.png": pngOfWidth(t, 1), "2.png": pngOfWidth(t, 2), "a.txt": "other"})
+	run := func(code int, args ...string) string {
+		t.Helper()
+		out, told, err := runExport(t.Context(), "", append([]string{"collection", "--server", "http://" + x.node.HTTPAddr()}, args...)...)
+		require.Equal(t, code, cli.Code(err), "%v\n%s", err, told)
+		return out + told
+	}
+	require.Contains(t, run(cli.ExitOK, "add", "c", in, "--embedding-model", "none"), "1.png: unread pages")
+	require.Regexp(t, `(?s)1 replaced, 2 unchanged.*2.png: page 1: its recognition was cut off`,
+		run(cli.ExitTasks, "add", "c", in, "--ocr-model", "glm-ocr"))
+	require.NotContains(t, run(cli.ExitOK, "search", "c", "width"), "width 2")
+	e.repaired.Store(true)
+	require.Contains(t, run(cli.ExitOK, "add", "c", in, "--ocr-model", "glm-ocr"), "1 replaced, 2 unchanged")
+	require.Contains(t, run(cli.ExitOK, "add", "c", in), "3 unchanged")
+	require.Regexp(t, `(?s)width \d.*width \d`, run(cli.ExitOK, "search", "c", "width"))
+	require.EqualValues(t, 3, e.images.Load())
 }

@@ -2,16 +2,20 @@ package api
 
 import (
 	"bytes"
+	"encoding/json"
+	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/open-autoglm/autoglm/actors/collection"
 	"github.com/open-autoglm/autoglm/actors/collection/collectionactor"
+	"github.com/open-autoglm/autoglm/actors/format/document"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
@@ -30,6 +34,7 @@ func describeAddCollectionFiles(api huma.API) {
 		Tags: []string{"collections"}, Summary: "Add files to a collection",
 		Description: "Creates the collection if necessary. The filename of each part is the source of a file, and may have folders. " +
 			"A file replaces one with the same source. A file that cannot be read has its own error in the response. " +
+			"A part named pages after a file gives the text of its unread pages, as a JSON object with page numbers as keys. " +
 			"A request has at most 1,000 files, and http.body_max limits its size. It is safe to repeat.",
 		Parameters: []*huma.Param{
 			{Name: "name", In: "path", Required: true, Schema: text,
@@ -106,6 +111,12 @@ func (s *Server) readUploads(w http.ResponseWriter, r *http.Request) (uploads []
 			return nil, malformed("", "the multipart body is not valid: %v", err)
 		}
 		_, names, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FileName would remove the folders.
+		if names["name"] == "pages" && len(uploads) > 0 {
+			if uploads[len(uploads)-1].Pages, err = readPages(part); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		if names["name"] != "file" || names["filename"] == "" {
 			return nil, malformed("file", "each part needs the name file and a filename; options belong into the URL")
 		}
@@ -118,4 +129,26 @@ func (s *Server) readUploads(w http.ResponseWriter, r *http.Request) (uploads []
 		}
 		uploads = append(uploads, collectionactor.Upload{Source: names["filename"], Data: data})
 	}
+}
+
+// readPages reads the recognized text of the scanned pages of a file.
+func readPages(part io.Reader) (map[int]string, error) {
+	invalid := malformed("pages", `must be a JSON object like {"1": "text"}, with page numbers up to %d`, document.PagesMax)
+	decoder, pages := json.NewDecoder(part), map[int]string{}
+	if first, _ := decoder.Token(); first != json.Delim('{') {
+		return nil, invalid
+	}
+	for decoder.More() { // Each key is checked before it takes memory.
+		key, _ := decoder.Token()
+		number, _ := strconv.Atoi(fmt.Sprint(key))
+		var text string
+		if number < 1 || number > document.PagesMax || decoder.Decode(&text) != nil {
+			return nil, invalid
+		}
+		pages[number] = text
+	}
+	if _, err := decoder.Token(); err != nil {
+		return nil, invalid
+	}
+	return pages, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/collection"
@@ -20,6 +21,7 @@ const storeAtText, storeAtPassages = 8 << 20, 20_000
 type Upload struct {
 	Source string
 	Data   []byte
+	Pages  map[int]string // recognized text of unread pages, by their number
 }
 
 // AddOptions are optional.
@@ -124,7 +126,8 @@ func (s *Store) extract(ctx context.Context, v *view, u Upload, c collection.Col
 	seen[u.Source] = true
 	status := Added
 	if old := v.files()[u.Source]; old != nil {
-		if status = Replaced; old.SHA256 == f.SHA256 && old.Columns == f.Columns {
+		recognized := slices.ContainsFunc(old.Unread, func(page int) bool { return u.Pages[page] != "" })
+		if status = Replaced; old.SHA256 == f.SHA256 && old.Columns == f.Columns && !recognized {
 			return collection.Part{}, Outcome{*old, Unchanged, nil}
 		}
 	}
@@ -132,7 +135,7 @@ func (s *Store) extract(ctx context.Context, v *view, u Upload, c collection.Col
 		return failed(err)
 	}
 	defer s.extracts.Release(1)
-	part, err := extract.Read(ctx, f, u.Data, s.o.Dir)
+	part, err := extract.Read(ctx, f, u.Data, u.Pages, s.o.Dir)
 	if err != nil {
 		return failed(err)
 	}

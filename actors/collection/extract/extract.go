@@ -33,14 +33,14 @@ func IsTable(name string) bool {
 func Supported(name string) bool { return document.Supported(name) || IsTable(name) }
 
 // Read returns all passages of a file. It completes the description of the file, of which it reads
-// Source and Columns. dir is a folder for temporary files.
-func Read(ctx context.Context, file collection.File, data []byte, dir string) (collection.Part, error) {
+// Source and Columns. pages has text for unread pages. dir is a folder for temporary files.
+func Read(ctx context.Context, file collection.File, data []byte, pages map[int]string, dir string) (collection.Part, error) {
 	r := &reader{Part: collection.Part{File: file}}
 	var err error
 	if IsTable(file.Source) {
 		err = r.table(ctx, data, dir)
 	} else {
-		err = r.document(ctx, data)
+		err = r.document(ctx, data, pages)
 	}
 	r.File.Passages = len(r.Chunks)
 	return r.Part, err
@@ -51,13 +51,15 @@ type reader struct {
 	size int // of all chunks
 }
 
-func (r *reader) document(ctx context.Context, data []byte) error {
+func (r *reader) document(ctx context.Context, data []byte, recognized map[int]string) error {
 	doc, err := document.Read(ctx, bytes.NewReader(data), r.File.Source, document.Options{})
 	if err != nil {
 		return err
 	}
 	for _, page := range doc.Pages {
-		if page.Unread != "" {
+		if text := recognized[max(page.Number, 1)]; page.Unread != "" && strings.TrimSpace(text) != "" {
+			page.Text = text
+		} else if page.Unread != "" {
 			r.File.Unread = append(r.File.Unread, max(page.Number, 1))
 		}
 		if err := r.add(doc.Title, page.Text, page.Number); err != nil {

@@ -61,7 +61,7 @@ func TestPDF(t *testing.T) {
 	t.Run("a page that takes hours", func(t *testing.T) {
 		slow := pdfOf("/DeviceRGB cs " + strings.Repeat("0 0 m 9000 9000 l 0 9000 l f ", 200_000))
 		slow = strings.Replace(slow, "72 144", "9000 9000", 1)
-		for range readersMax + 1 { // Each stopped instance must free its place.
+		for range readersMax + 1 { // Each stopped reading must free its place.
 			_, err := Read(t.Context(), strings.NewReader(slow), "a.pdf", Options{Timeout: 50 * time.Millisecond})
 			require.ErrorContains(t, err, "takes more than 50ms")
 			require.Equal(t, fault.TooLarge, fault.KindOf(err))

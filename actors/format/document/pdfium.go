@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/klippa-app/go-pdfium"
 	"github.com/klippa-app/go-pdfium/webassembly"
@@ -51,9 +52,11 @@ func compilePDFium() {
 }
 
 func newPool(config wazero.RuntimeConfig) (pdfium.Pool, error) {
+	ctx := experimental.WithMemoryAllocator(context.Background(),
+		experimental.MemoryAllocatorFunc(func(_, _ uint64) experimental.LinearMemory { return next.memory }))
 	return webassembly.Init(webassembly.Config{
-		Context:       experimental.WithCompilationWorkers(context.Background(), runtime.GOMAXPROCS(0)),
-		MaxTotal:      readersMax,
+		Context:       experimental.WithCompilationWorkers(ctx, runtime.GOMAXPROCS(0)),
+		MaxTotal:      -1,                   // Read limits the number of instances.
 		FSConfig:      wazero.NewFSConfig(), // Without this, the module could read all files.
 		Stdout:        io.Discard,
 		Stderr:        io.Discard,
@@ -61,7 +64,8 @@ func newPool(config wazero.RuntimeConfig) (pdfium.Pool, error) {
 	})
 }
 
-// newPDFium returns a new instance, which is stopped when ctx ends. The caller must call stop.
+// newPDFium returns a new instance, which is stopped when ctx ends. The caller must call stop after
+// its last use of the instance and of the images from it.
 func newPDFium(ctx context.Context) (instance pdfium.Pdfium, stop func(), err error) {
 	compileOnce.Do(func() { go compilePDFium() })
 	select {
@@ -69,14 +73,50 @@ func newPDFium(ctx context.Context) (instance pdfium.Pdfium, stop func(), err er
 	case <-ctx.Done():
 		return nil, nil, context.Cause(ctx)
 	}
+	var memory mappedMemory
 	if err = errCompile; err == nil {
-		instance, err = pdfiumPool.GetInstanceWithContext(ctx)
+		instance, memory, err = instantiate()
 	}
 	if err != nil {
 		return nil, nil, fault.New(fault.Unavailable, op, "", "the reader of PDF files cannot be started: %w", err).
 			WithRemedy("check the free memory, and that the system allows executable memory")
 	}
-	kill := sync.OnceFunc(func() { _ = instance.Kill() }) // It only releases memory.
+	kill := sync.OnceFunc(func() { _ = instance.Kill() }) // Nothing can be done if it fails.
 	forget := context.AfterFunc(ctx, kill)
-	return instance, func() { forget(); kill() }, nil
+	return instance, func() { forget(); kill(); memory.unmap() }, nil
 }
+
+// next passes the memory of an instance to the allocator, which the pool calls without arguments of
+// ours. The pool creates instances only within GetInstanceWithContext.
+var next struct {
+	sync.Mutex
+	memory mappedMemory
+}
+
+func instantiate() (pdfium.Pdfium, mappedMemory, error) {
+	memory, err := syscall.Mmap(-1, 0, pdfMemoryMax, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	if err != nil {
+		return nil, nil, err
+	}
+	next.Lock()
+	defer next.Unlock()
+	next.memory = memory
+	instance, err := pdfiumPool.GetInstanceWithContext(context.Background()) // It does not wait.
+	if next.memory = nil; err != nil {
+		mappedMemory(memory).unmap()
+	}
+	return instance, memory, err
+}
+
+// mappedMemory is the memory of an instance, outside of Go's heap. Only the pages that are used
+// take space. A slice that is copied to grow would take four times the limit.
+type mappedMemory []byte
+
+// Reallocate implements experimental.LinearMemory.
+func (m mappedMemory) Reallocate(size uint64) []byte { return m[:size] }
+
+// Free implements experimental.LinearMemory. It does nothing, because a killed instance may still
+// be running.
+func (mappedMemory) Free() {}
+
+func (m mappedMemory) unmap() { _ = syscall.Munmap(m) } // It fails only for invalid arguments.

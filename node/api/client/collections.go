@@ -27,6 +27,7 @@ const (
 type CollectionUpload struct {
 	Source string
 	Data   []byte
+	Pages  map[int]string // recognized text of unread pages, by their number; an image is page 1
 }
 
 // CollectionOptions are the optional parameters of AddToCollection.
@@ -45,9 +46,14 @@ func (c *Client) AddToCollection(ctx context.Context, name string, files []Colle
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	for _, f := range files { // Writes to a buffer cannot fail.
-		disposition := mime.FormatMediaType("form-data", map[string]string{"name": "file", "filename": f.Source})
-		part, _ := form.CreatePart(textproto.MIMEHeader{"Content-Disposition": {disposition}})
-		_, _ = part.Write(f.Data)
+		create := func(name string) io.Writer {
+			disposition := mime.FormatMediaType("form-data", map[string]string{"name": name, "filename": f.Source})
+			part, _ := form.CreatePart(textproto.MIMEHeader{"Content-Disposition": {disposition}})
+			return part
+		}
+		if _, _ = create("file").Write(f.Data); len(f.Pages) > 0 {
+			_ = json.NewEncoder(create("pages")).Encode(f.Pages)
+		}
 	}
 	_ = form.Close()
 	query := url.Values{"text_column": {o.TextColumn}, "title_column": {o.TitleColumn}, "embedding_model": {o.EmbeddingModel}}

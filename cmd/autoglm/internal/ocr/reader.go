@@ -41,10 +41,11 @@ type Result struct {
 	document.Document
 	Err error // why the file cannot be read; the other fields are then empty
 
-	Recognized int // pages whose text is from the model
-	Reused     int // of Recognized: an earlier run or an equal file has submitted their tasks
-	Failed     int // pages whose recognition has failed; the next run tries them again
-	Scans      int // pages that are unread because there is no model
+	SHA256     []byte // of the file as it was read
+	Recognized []int  // indexes of the pages whose text is from the model
+	Reused     int    // of Recognized: an earlier run or an equal file has submitted their tasks
+	Failed     []int  // indexes of the pages whose recognition has failed
+	Scans      int    // pages that are unread because there is no model
 	Usage      Usage
 }
 
@@ -127,8 +128,9 @@ func (r *Reader) read(ctx context.Context, path string) (result Result, err erro
 	case err != nil:
 		return Result{Err: err}, nil
 	}
+	result.SHA256 = hash.Sum(nil)
 	for _, index := range slices.Sorted(maps.Keys(tasks)) {
-		if err := r.finish(ctx, tasks[index], &result.Pages[index], &result); err != nil {
+		if err := r.finish(ctx, tasks[index], index, &result); err != nil {
 			return Result{}, err
 		}
 	}
@@ -203,7 +205,8 @@ func (r *Reader) submit(ctx context.Context, id string, image document.Image) (p
 }
 
 // finish waits for the task of a page, and puts its text or its failure into the page.
-func (r *Reader) finish(ctx context.Context, t pageTask, page *document.Page, result *Result) error {
+func (r *Reader) finish(ctx context.Context, t pageTask, index int, result *Result) error {
+	page := &result.Pages[index]
 	var text, failure string
 	if t.text != nil {
 		text = *t.text
@@ -219,12 +222,12 @@ func (r *Reader) finish(ctx context.Context, t pageTask, page *document.Page, re
 	switch {
 	case failure != "":
 		page.Unread = failure
-		result.Failed++
+		result.Failed = append(result.Failed, index)
 	case text == "": // Models also answer so when they cannot read a page, so it does not count as blank.
 		page.Unread = "the model found no text"
 	default:
 		page.Text, page.Unread = text, ""
-		if result.Recognized++; t.existed {
+		if result.Recognized = append(result.Recognized, index); t.existed {
 			result.Reused++
 		}
 	}

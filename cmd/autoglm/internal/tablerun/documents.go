@@ -199,7 +199,7 @@ func (c *DocumentCount) add(r ocr.Result) {
 			c.Unread++
 		}
 	}
-	c.Scans, c.Failed, c.Recognized, c.Reused = c.Scans+r.Scans, c.Failed+r.Failed, c.Recognized+r.Recognized, c.Reused+r.Reused
+	c.Scans, c.Failed, c.Recognized, c.Reused = c.Scans+r.Scans, c.Failed+len(r.Failed), c.Recognized+len(r.Recognized), c.Reused+r.Reused
 	c.InputTokens, c.OutputTokens, c.Cost = c.InputTokens+r.Usage.InputTokens, c.OutputTokens+r.Usage.OutputTokens, c.Cost+r.Usage.Cost
 }
 
