@@ -336,6 +336,23 @@ func TestDataThatCannotBeLoaded(t *testing.T) {
 	require.Empty(t, f.sessions())
 }
 
+func TestIsProse(t *testing.T) {
+	for _, c := range []struct {
+		file, header string
+		want         bool
+	}{
+		{"terms.TXT", "Terms of use", true},
+		{"terms", "# Terms", true},
+		{"letter", "本季度的销售情况良好。", true},
+		{"export.txt", "name|amount", false},
+		{"reviews.csv", "Review", false},
+		{"survey.csv", "What did you like most about your stay with us?", false},
+		{"orders.csv", "Name|Order no.", false},
+	} {
+		assert.Equal(t, c.want, isProse(c.file, strings.Split(c.header, "|"), 5), c)
+	}
+}
+
 func TestLiteralSurvivesRendering(t *testing.T) {
 	const query = `SELECT '{{ .prompt }}', '{{{', '}}'`
 	record := task.Record{Spec: &task.Spec{ID: "a", DataURL: salesURL, Steps: []task.TaskStep{{Tool: &Step{Query: Literal(query)}}}}}

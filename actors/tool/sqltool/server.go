@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -149,7 +151,7 @@ func (s *server) read(f *memoryFile) (*typed.Table, TableInfo, error) {
 	switch {
 	case len(names) == 0:
 		return nil, info, notATable(name, "it has no columns")
-	case isText && t.HeaderRow == 0 && isProse(names, count):
+	case isText && t.HeaderRow == 0 && isProse(f.Name, names, count):
 		return nil, info, notATable(name, "it looks like plain text")
 	}
 	table := rows.Finish(names, typed.Options{DateOrder: t.DateOrder, Decimal: map[string]byte{"point": '.', "comma": ','}[t.Decimal],
@@ -183,8 +185,11 @@ func (s *server) collect(source *tablefile.Source) (rows *typed.Builder, count i
 	}
 }
 
-// isProse tells whether the header of a text file is rather a line of ordinary text.
-func isProse(names []string, rows int) bool {
+// isProse tells whether a text file is ordinary text, which can be read as a table only by chance.
+func isProse(file string, names []string, rows int) bool {
+	if len(names) == 1 && slices.Contains([]string{".txt", ".md", ".log", ".rst"}, strings.ToLower(path.Ext(file))) {
+		return true
+	}
 	line := strings.TrimSpace(strings.Join(names, ","))
 	length, words := utf8.RuneCountInString(line), len(strings.Fields(line))
 	if len(names) == 1 && (rows == 0 || words > 8 && !strings.HasSuffix(line, "?") || strings.HasPrefix(line, "# ")) {
