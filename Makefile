@@ -1,6 +1,7 @@
 # Open-AutoGLM. The two commands: make run, make test. Everything they need beyond Go,
 # gcc, g++ and make (and for the tests node, npm, chromium, postgresql, etcd, redis and rabbitmq) they get themselves.
 .DEFAULT_GOAL := help
+.PHONY: search-bench
 .PHONY: help build run test test-quick check npm python-sdks quality bench peers peers-tables replay recover chaos brokers brokers-bench compat neighbours soak mutation settings fuzz clean
 
 GO_SOURCES := $(shell find cmd actors cluster persistence node -name '*.go' -not -path 'cmd/glm-worker/*') go.mod go.sum
@@ -84,6 +85,9 @@ mutation: build ## take a guard out of the product, break it, and see that the j
 
 settings: ## time until a change of a setting in etcd is active on three nodes, with etcd stopped, compacted and wiped; a shorter one is in make test
 	@AUTOGLM_CHANGES=$${AUTOGLM_CHANGES:-100} go test -count=1 -v -timeout 60m -run TestTimeUntilSettingsAreActive ./node
+
+search-bench: ## recall, time and memory of search; DATA=FOLDER has NAME-passages.jsonl and NAME-questions.jsonl
+	@AUTOGLM_SEARCH_DATA=$(abspath $(DATA)) go test -run '^$$' -bench BenchmarkCollection -benchtime 1x ./node
 
 bench: build ## what it does a second, on this machine; BENCH="--only drain" for one
 	@bin/autoglm bench $(BENCH)

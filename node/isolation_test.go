@@ -56,6 +56,7 @@ func TestOnlyTheOperatorSeesOtherTenants(t *testing.T) {
 	}
 	require.Subset(t, found, strings.Fields(`/v1/tasks /v1/tasks/{id} /v1/dead /v1/sources /v1/sources/{name} /v1/sinks /v1/sinks/{name}
 		/v1/quotas /v1/status /v1/config /v1/config/history /v1/config/events /v1/keys /v1/audit /metrics
+		/v1/collections /v1/collections/{name} /v1/collections/{name}/files /v1/collections/{name}/search
 		/v1/schedules /v1/files/{id}/content /autoglm.actor.v1.ActorService/State /autoglm.actor.v1.ActorService/Watch`))
 
 	// The audit log is read first, because later it quotes the refused probes.
@@ -129,6 +130,7 @@ func seedTenant(l *locked, dir string) map[string][]string {
 	upload := l.ask(key, "POST", "/v1/uploads",
 		map[string]any{"filename": confidential, "purpose": "batch", "bytes": 1, "mime_type": "text/jsonl"}, 200)["id"].(string)
 	l.ask(key, "POST", "/v1/schedules", map[string]any{"name": "acmecorp-own", "cron": "@yearly", "task": prompt}, 201)
+	addFiles(l.t, collectionClient(l.t, l.n, key), "acmecorp-own", confidential+".txt", confidential+" words")
 	l.ask(key, "POST", "/autoglm.actor.v1.ActorService/Ask",
 		map[string]any{"kind": "account", "id": "acmecorp-own", "type": "Open"}, 200)
 	l.ask(l.root, "POST", "/v1/sinks?tenant=acmecorp",
@@ -166,7 +168,7 @@ func routeProbes(l *locked, ids map[string][]string) (probes []probe) {
 			}
 		}
 		filters := map[string][]string{"/v1/tasks": {"state=pending", "state=failed"}, "/v1/find": {"id=acmecorp-done"},
-			"/v1/results": {"prompt=true"}}[route]
+			"/v1/results": {"prompt=true"}, "/v1/collections/{name}/search": {"query=words"}}[route]
 		for method, operation := range operations {
 			for _, path := range slices.Compact(paths) {
 				for _, filter := range append(filters, "") {

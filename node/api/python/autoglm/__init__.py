@@ -7,9 +7,11 @@
 
 from .aio import AsyncClient
 from .client import Client
+from .collection import AddedFiles, Passage, Passages
 from .errors import (AnswerWarning, ConflictError, Error, InvalidError, NotFoundError, QuestionsError, RefusedError,
                      TaskError, UnavailableError)
 from .rows import Answers
 
 __all__ = ["AnswerWarning", "Answers", "AsyncClient", "Client", "ConflictError", "Error", "InvalidError",
-           "NotFoundError", "QuestionsError", "RefusedError", "TaskError", "UnavailableError"]
+           "NotFoundError", "QuestionsError", "RefusedError", "TaskError", "UnavailableError",
+           "AddedFiles", "Passage", "Passages"]

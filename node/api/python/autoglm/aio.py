@@ -8,6 +8,7 @@ import threading
 from typing import Any, Callable, Iterable, Mapping, TypeVar, overload
 
 from .client import Client, Errors, FrameT, Path, Recipe
+from .collection import AddedFiles, Passages
 from .rows import Answers
 
 T = TypeVar("T")
@@ -122,3 +123,31 @@ class AsyncClient:
     async def evaluate(self, data: Any, recipe: Recipe, *others: Recipe, **options: Any) -> dict[str, Any]:
         """See Client.evaluate."""
         return dict(await self._run(Client.evaluate, data, recipe, *others, **options))
+
+    async def add_to_collection(self, name: str, *paths: Path, text_column: str | None = None,
+                                title_column: str | None = None, embedding_model: str | None = None) -> AddedFiles:
+        """See Client.add_to_collection."""
+        added: AddedFiles = await self._run(Client.add_to_collection, name, *paths, text_column=text_column,
+                                            title_column=title_column, embedding_model=embedding_model)
+        return added
+
+    async def search(self, collection: str, question: str, limit: int = 8) -> Passages:
+        """See Client.search."""
+        passages: Passages = await self._run(Client.search, collection, question, limit)
+        return passages
+
+    async def collections(self) -> list[dict[str, Any]]:
+        """See Client.collections."""
+        return list(await self._run(Client.collections))
+
+    async def collection_files(self, name: str) -> list[dict[str, Any]]:
+        """See Client.collection_files."""
+        return list(await self._run(Client.collection_files, name))
+
+    async def remove_from_collection(self, name: str, *sources: Path) -> int:
+        """See Client.remove_from_collection."""
+        return int(await self._run(Client.remove_from_collection, name, *sources))
+
+    async def delete_collection(self, name: str) -> None:
+        """See Client.delete_collection."""
+        await self._run(Client.delete_collection, name)

@@ -14,6 +14,7 @@ import warnings
 from typing import IO, Any, Iterable, Literal, Mapping, Sequence, TypeVar, overload
 
 from .cells import write_table
+from .collection import READ_WAIT, AddedFiles, Adder, Passages, files_of, path_of, search, source_of
 from .errors import AnswerWarning, InvalidError, QuestionsError, TaskError
 from .job import MEMORY_MAX, Job
 from .nodes import from_environment
@@ -254,6 +255,39 @@ class Client:
         job = Job(self._nodes, store, table)
         job.upload("table.jsonl" if isinstance(data, Rows) else data.name, content)
         return job
+
+    def add_to_collection(self, name: str, *paths: Path, text_column: str | None = None,
+                          title_column: str | None = None, embedding_model: str | None = None) -> AddedFiles:
+        """Adds files and folders to a collection, and creates it if necessary. A changed file replaces the old one.
+
+        A file that cannot be read raises no exception: it is in the attribute failed of the result.
+        text_column, title_column: of tables. Default: text, content or body, and title.
+        embedding_model: of the whole collection, or "none". Default: an embedding model that is served.
+        """
+        options = {"text_column": text_column, "title_column": title_column, "embedding_model": embedding_model}
+        return Adder(self._nodes, name, options).add(paths)
+
+    def search(self, collection: str, question: str, limit: int = 8) -> Passages:
+        """Returns the passages of a collection for a question, with the best one first."""
+        return search(self._nodes, collection, question, limit)
+
+    def collections(self) -> list[dict[str, Any]]:
+        """Returns all collections, each with its name and its numbers of files, passages and bytes."""
+        return list(self._nodes.call("GET", "/v1/collections")["collections"])
+
+    def collection_files(self, name: str) -> list[dict[str, Any]]:
+        """Returns the files of a collection, each with its source, its number of passages and its unread pages."""
+        return files_of(self._nodes, name)
+
+    def remove_from_collection(self, name: str, *sources: Path) -> int:
+        """Removes files and folders, and returns the number of files. If one matches no file, nothing is removed."""
+        stored = {file["source"] for file in files_of(self._nodes, name)}
+        query = {"source": [source if source in stored else source_of(source) for source in sources]}
+        return int(self._nodes.call("DELETE", path_of(name, "/files", query), wait=READ_WAIT)["removed"])
+
+    def delete_collection(self, name: str) -> None:
+        """Deletes a collection with all its files."""
+        self._nodes.call("DELETE", path_of(name))
 
     def _recipe(self, recipe: object) -> Mapping[str, Any]:
         if isinstance(recipe, os.PathLike) or isinstance(recipe, str) and not recipe:

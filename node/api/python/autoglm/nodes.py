@@ -134,7 +134,7 @@ class Nodes:
 
         def once(base: str) -> Any:
             with self._open(base, method, path, data, headers, TIMEOUT + wait) as response:
-                return json.load(response)
+                return None if response.status == 204 else json.load(response)
         return self._repeat(once)
 
     def upload(self, filename: str, content: IO[bytes], key: str) -> Any:
@@ -151,6 +151,13 @@ class Nodes:
             content.seek(0)
             form = itertools.chain([head], self._chunks(content), [tail])
             with self._open(base, "POST", "/v1/files", form, headers, 10 * TIMEOUT) as response:
+                return json.load(response)
+        return self._repeat(once)
+
+    def post(self, path: str, data: bytes, media_type: str) -> Any:
+        """Returns the JSON of the response to a request that is safe to repeat, and that may take long."""
+        def once(base: str) -> Any:
+            with self._open(base, "POST", path, data, {"Content-Type": media_type}, 30 * TIMEOUT) as response:
                 return json.load(response)
         return self._repeat(once)
 
