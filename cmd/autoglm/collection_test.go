@@ -55,7 +55,8 @@ func TestCollectionCommands(t *testing.T) {
 	out, _ = run(cli.ExitOK, "search", "c", "zebras")
 	require.Equal(t, "1. 7 (docs/notes/7.txt)\n   A zebra.\n\n", out)
 	out, _ = run(cli.ExitOK, "search", "c", "有几天年假？", "--limit", "1", "-o", "json")
-	require.Regexp(t, `^\{"id":"[0-9a-f]{12}-1","title":"休假","text":".*二十天.*","source":"docs/a, .*休假.md","page":0,"score":[0-9.]+\}\n$`, out)
+	require.Regexp(t, `^\{"id":"[0-9a-f]{12}-1","title":"休假","text":".*二十天.*","source":"docs/a, .*休假.md","page":0,"score":[0-9.]+\}\n$`,
+		out)
 
 	run(cli.ExitNotFound, "remove", "c", "docs/note")
 	out, _ = run(cli.ExitOK, "remove", "c", "./docs/notes/")

@@ -79,7 +79,8 @@ func newRig(t *testing.T) *rig {
 	now := func() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
 	r.nodes = clustertest.NewWith(t, 2, testShards, func(router *cluster.Router) []cluster.Kind {
 		s := New(Options{Router: router, Tasks: r, Gate: func() error { return nil }, Node: fmt.Sprint(len(r.stores)), Now: now,
-			Admit: func(context.Context, string, int64) (func(bool), error) { return func(bool) {}, nil }, Log: slog.New(slog.DiscardHandler)})
+			Admit: func(context.Context, string, int64) (func(bool), error) { return func(bool) {}, nil },
+			Log:   slog.New(slog.DiscardHandler)})
 		s.blobs = watchedBlobs{blob.New(router), r, len(r.stores)}
 		r.stores = append(r.stores, s)
 		return []cluster.Kind{s.Kind()}
@@ -135,7 +136,8 @@ func (r *rig) Ended(ctx context.Context, id string) (*task.Record, error) {
 		if len(text) > 500 {
 			return &task.Record{State: task.Failed, Error: &task.Failure{Kind: "invalid", Message: "too long"}}, nil
 		}
-		data = append(data, map[string]any{"index": i, "embedding": []int{strings.Count(text, "car") + strings.Count(text, "automobile"), 1}})
+		cars := strings.Count(text, "car") + strings.Count(text, "automobile")
+		data = append(data, map[string]any{"index": i, "embedding": []int{cars, 1}})
 	}
 	r.embedded = append(r.embedded, request.Input...)
 	body, err := json.Marshal(map[string]any{"data": data})

@@ -42,7 +42,8 @@ func TestWordsMatch(t *testing.T) {
 		{Title: "g", Text: "Who is it? Which? What?"},
 	}, 3)
 	for question, want := range map[string]string{
-		"Who approved which vacation?": "a", "CAFE muller lodz": "b", "年假": "c", "glm4": "c", "猫": "d", "ﾀﾜｰ": "e", "서울": "f", "who is it": "g",
+		"Who approved which vacation?": "a", "CAFE muller lodz": "b", "年假": "c", "glm4": "c",
+		"猫": "d", "ﾀﾜｰ": "e", "서울": "f", "who is it": "g",
 	} {
 		require.Equal(t, []string{want}, titles(x, question, nil, 1), question)
 	}
@@ -64,7 +65,8 @@ func TestLinks(t *testing.T) {
 		{Title: "林小雨", Text: "她来自苏州。"},
 	}
 	for i := range 40 {
-		chunks = append(chunks, collection.Chunk{Title: fmt.Sprint("Person ", i), Text: "A film director and author, born in winter. 导演出生在哪里"})
+		const text = "A film director and author, born in winter. 导演出生在哪里"
+		chunks = append(chunks, collection.Chunk{Title: fmt.Sprint("Person ", i), Text: text})
 	}
 	x := indexOf(chunks, 7)
 	for question, want := range map[string][]string{
