@@ -148,7 +148,7 @@ func (r *rig) Ended(ctx context.Context, id string) (*task.Record, error) {
 func (r *rig) add(node int, files ...string) ([]Outcome, error) {
 	var uploads []Upload
 	for pair := range slices.Chunk(files, 2) {
-		uploads = append(uploads, Upload{pair[0], []byte(pair[1])})
+		uploads = append(uploads, Upload{Source: pair[0], Data: []byte(pair[1])})
 	}
 	return r.stores[node].Add(r.t.Context(), "c", uploads, AddOptions{})
 }
