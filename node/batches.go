@@ -32,7 +32,7 @@ func (n *Node) openBulk() error {
 		Ended:   func(status string) { n.meter.BulkEnded.WithLabelValues(status).Inc() },
 		Admit:   n.poster.Admit,
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
-		Engines: n.batchEngines, Reserve: n.admitBytes,
+		Engines: n.batchEngines, Reserve: n.admitBytes, Versions: n.collectionVersions,
 		Tables: func(t *batch.Table, job bool) error {
 			if t.NeedsFlows() {
 				return n.flowGate("an evaluation of a table")

@@ -212,7 +212,7 @@ func (n *Node) openTasks() {
 	s := &service{id: n.id, version: n.version, started: n.now(), sys: n.sys, store: n.store, attempts: func() int { return n.settings().Task.Attempts }, engines: n.table.Status, now: n.now, shared: func() map[string]string { return n.settings().Shared() }, expiry: n.expiry()}
 	o := taskservice.Options{System: n.sys, Shards: n.store.Shards(), Self: n.id, Settings: taskSettings(n.settings()),
 		Now: n.now, Log: n.log, Params: s.paramsKnown, EnginesOf: s.enginesOf, CallbackURL: n.poster.Admit, Marks: n.sinkMarks,
-		Tool: n.admitTool, Report: n.admitReport,
+		Tool: n.admitTool, Report: n.admitReport, Collection: n.admitCollection,
 		Batch: func(ctx context.Context, id string) (uint64, error) {
 			b, err := n.batches.Get(ctx, id)
 			return b.Total, err

@@ -21,7 +21,9 @@ import (
 
 	// The kinds of tools, one line for each. See package tool.
 	_ "github.com/open-autoglm/autoglm/actors/tool/httptool"   // http
+	_ "github.com/open-autoglm/autoglm/actors/tool/looptool"   // loop
 	_ "github.com/open-autoglm/autoglm/actors/tool/mcptool"    // mcp
+	_ "github.com/open-autoglm/autoglm/actors/tool/question"   // the flow of a task with a collection
 	_ "github.com/open-autoglm/autoglm/actors/tool/searchtool" // search
 	_ "github.com/open-autoglm/autoglm/actors/tool/wasmtool"   // wasm
 )

@@ -339,10 +339,14 @@ func answerOf(r *task.Record, ended bool) columns.Answer {
 	case supplied == task.FinishSkipped:
 		return columns.Answer{Skipped: true}
 	case supplied != "":
-		return columns.Answer{Text: r.Text(), Answered: true, Warning: r.Warning(),
+		return columns.Answer{Text: r.Text(), Answered: true, Warning: r.Warning(), Sources: suppliedSources(&r.Answers[0]),
 			Reused: supplied == task.FinishReused, Corrected: supplied == task.FinishCorrected}
 	case r.State == task.Completed:
-		return columns.AnswerOf(r.Text(), r.Warning(), r.Incomplete() == "")
+		a := columns.AnswerOf(r.Text(), r.Warning(), r.Incomplete() == "")
+		if a.Answered {
+			a.Sources = columns.SourcesOf(r.Citations())
+		}
+		return a
 	case r.State.Final() && r.Error != nil:
 		return columns.Answer{Failure: r.Error.Text()}
 	case r.State.Final():
@@ -358,7 +362,7 @@ func (x *answered) marked() (bool, error) {
 	if x.head.Wide {
 		return true, nil
 	}
-	return x.anyAnswer(0, min(x.s.Reach, wideLook), func(a columns.Answer) bool { return columns.Wide(a.Text) })
+	return x.anyAnswer(0, min(x.s.Reach, wideLook), func(a columns.Answer) bool { return columns.Wide(a.Text + a.Sources) })
 }
 
 // anyAnswer reports whether match is true for one of the first lines of x.batches[batch].

@@ -242,8 +242,9 @@ func (c *correctedCell) text(a *columns.Ask) (string, error) {
 	switch {
 	case err != nil:
 		return "", withKey(err, c.key+".value")
-	case c.example && len(a.Steps) > 0:
-		return "", fault.New(fault.Invalid, "bulk.correct", c.key+".example", "is true, but a question with steps cannot have examples")
+	case c.example && !a.TakesExamples():
+		return "", fault.New(fault.Invalid, "bulk.correct", c.key+".example",
+			"is true, but a question with steps or a collection cannot have examples")
 	case c.example && len(c.prompt)+len(text) > exampleMax:
 		return "", fault.New(fault.Invalid, "bulk.correct", c.key+".example",
 			"is true, but the question and its answer have more than %d bytes",

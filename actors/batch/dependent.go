@@ -316,6 +316,9 @@ func (x *dependentFeeder) supply(l *heldLine, a columns.Answer) {
 		l.submit.Spec.Prompt = l.prompt
 	}
 	answer := &task.Answer{Text: a.Text, Warning: a.Warning, FinishReason: task.FinishReused}
+	if a.Sources != "" {
+		answer.Details, _ = json.Marshal(a.Sources) // A text has a JSON form.
+	}
 	switch l.submit.Outcome = (&task.Outcome{Answer: answer}); {
 	case a.Failure != "":
 		l.submit.Outcome = &task.Outcome{Error: &task.Failure{Kind: fault.Invalid.String(), Message: a.Failure}}
@@ -324,4 +327,10 @@ func (x *dependentFeeder) supply(l *heldLine, a columns.Answer) {
 	case a.Corrected:
 		answer.FinishReason = task.FinishCorrected
 	}
+}
+
+// suppliedSources returns the sources that supply has stored with an answer.
+func suppliedSources(a *task.Answer) (sources string) {
+	_ = json.Unmarshal(a.Details, &sources) // Most answers have none.
+	return sources
 }

@@ -70,7 +70,11 @@ type Options struct {
 
 	Tables  func(t *Table, job bool) error    // refuses a table while not all nodes know its features; nil: they do
 	Engines func(ctx context.Context) Engines // as they are now
-	Reserve file.Admit                        // refuses bytes above the quota of a tenant; nil: there is none
+
+	// Versions returns a text that changes with the collections that a task searches, or "" if it
+	// searches none. Versions may be nil.
+	Versions func(ctx context.Context, s *task.Spec) (string, error)
+	Reserve  file.Admit // refuses bytes above the quota of a tenant; nil: there is none
 
 	Budgets func() error // refuses a budget while not all nodes know budgets; nil: they do
 

@@ -156,7 +156,8 @@ func (b *Batches) ImportAnswers(ctx context.Context, t *Table, answers []KnownAn
 		}
 		x := cache.engines.All[at]
 		ids, size = append(ids, cache.answerID(a.Question, model, a.Prompt)), size+len(a.Answer)
-		entries = append(entries, &answercache.Entry{Text: a.Answer, Identities: []string{x.Identity.Of(model, x.Models)}})
+		entries = append(entries, &answercache.Entry{Text: a.Answer, Identities: []string{x.Identity.Of(model, x.Models)},
+			Versions: cache.versions[a.Question]})
 	}
 	if err := b.o.reserve(ctx, size); err != nil {
 		return err

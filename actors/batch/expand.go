@@ -130,6 +130,9 @@ func (d *worker) storePlan(ctx context.Context, p *planner, h *Header, expansion
 	for _, a := range p.q.Asks {
 		plan.Examples = append(plan.Examples, a.Examples)
 	}
+	if strings.Join(p.cache.versions, "") != "" {
+		plan.Versions = p.cache.versions
+	}
 	job.Plan, h.Job = plan, &job
 	rows.head.Labels = p.labels
 	rows.head.Columns, rows.head.Wide, rows.head.Rules, rows.head.Inputs = p.Columns(), p.wide, currentRules, p.graph.Inputs

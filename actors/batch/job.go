@@ -26,6 +26,7 @@ type Plan struct {
 	Index     string              `json:"index"`               // file with the planHead of Header.Cells
 	Dependent bool                `json:"dependent,omitempty"` // Lines wait for other lines.
 	Examples  [][]columns.Example `json:"examples,omitempty"`  // of each question
+	Versions  []string            `json:"versions,omitempty"`  // of each question; see jobCache
 }
 
 // PlanCounts says what became of the cells of a table before any question was asked.

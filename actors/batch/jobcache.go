@@ -57,6 +57,11 @@ type jobCache struct {
 	requests  []string // of each question: its task without prompt and model
 	names     []string // of each question: its columns and its text
 	corrected []bool   // of each question: it has had a correction, and the job uses corrections
+
+	// These have, for each question, the versions of the collections that it searches. An answer is
+	// stored with the versions of its plan. If a collection has changed since, nobody reuses it.
+	versions []string
+	planned  []string
 }
 
 // openCache opens the cache of a tenant. If the header has no plan yet, the questions get
@@ -82,12 +87,21 @@ func (o *Options) openCache(ctx context.Context, tenantName string, h *Header, q
 	}
 	for i, list := range lists {
 		c.corrected = append(c.corrected, list != nil && h.Table.Evaluate == nil)
-		if h.plan() == nil && len(q.Asks[i].Steps) == 0 {
+		if h.plan() == nil && q.Asks[i].TakesExamples() {
 			q.Asks[i].Examples = examplesOf(list)
 		}
 		spec := q.Spec(i, "")
 		spec.Model = ""
 		c.requests = append(c.requests, spec.Hash())
+		c.versions = append(c.versions, "")
+		if o.Versions != nil {
+			if c.versions[i], err = o.Versions(tenant.With(ctx, tenantName), spec); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if c.planned = make([]string, len(q.Asks)); h.plan() != nil {
+		copy(c.planned, h.plan().Versions)
 	}
 	return c, nil
 }
@@ -136,15 +150,20 @@ func (c *jobCache) lookup(ctx context.Context, ask int, prompts []string) ([]*an
 	for i, e := range found[:len(prompts)] {
 		if c.corrected[ask] && found[len(prompts)+i] != nil {
 			found[i] = found[len(prompts)+i]
-		} else if e != nil && (e.Job != c.job || c.job == "") && (!shared || !c.engines.serve(model, e.Identities)) {
+		} else if e != nil && (e.Job != c.job || c.job == "") && (!shared || !c.isCurrent(ask, e)) {
 			found[i] = nil
 		}
 	}
 	return found[:len(prompts)], nil
 }
 
+// isCurrent reports whether the models and the collections of an answer are unchanged.
+func (c *jobCache) isCurrent(ask int, e *answercache.Entry) bool {
+	return e.Versions == c.versions[ask] && c.engines.serve(c.model(ask), e.Identities)
+}
+
 func cachedAnswer(e *answercache.Entry) columns.Answer {
-	return columns.Answer{Text: e.Text, Answered: true, Reused: !e.Permanent, Corrected: e.Permanent}
+	return columns.Answer{Text: e.Text, Answered: true, Reused: !e.Permanent, Corrected: e.Permanent, Sources: e.Sources}
 }
 
 // keep stores the complete answers of lines. An answer with a warning is not stored, because the
@@ -158,7 +177,7 @@ func (c *jobCache) keep(ctx context.Context, lines []task.Record) error {
 			continue
 		}
 		if ask := c.askOf(r); c.q.Asks[ask].Fits(r.Text()) {
-			ids, entries = append(ids, c.answerID(ask, r.Model, columns.PromptOf(r.Spec))), append(entries, c.entryOf(r))
+			ids, entries = append(ids, c.answerID(ask, r.Model, columns.PromptOf(r.Spec))), append(entries, c.entryOf(ask, r))
 		}
 	}
 	err := c.Update(ctx, ids, func(i int, old *answercache.Entry) *answercache.Entry {
@@ -179,13 +198,16 @@ func (c *jobCache) askOf(r *task.Record) int {
 	return slices.IndexFunc(c.q.Asks, func(a columns.Ask) bool { return a.Columns[0].Name == column })
 }
 
-func (c *jobCache) entryOf(r *task.Record) *answercache.Entry {
+func (c *jobCache) entryOf(ask int, r *task.Record) *answercache.Entry {
 	tokens := r.Tokens()
 	e := &answercache.Entry{Text: r.Text(), Job: c.job, PromptTokens: tokens.Prompt, OutputTokens: tokens.Output}
+	e.Versions, e.Sources = c.planned[ask], columns.SourcesOf(r.Citations())
 	for _, a := range r.Answers {
 		e.Seconds += a.EndedAt.Sub(a.StartedAt).Seconds()
-		if a.Identity != "" && !slices.Contains(e.Identities, a.Identity) {
-			e.Identities = append(e.Identities, a.Identity)
+		for _, identity := range a.Identities() {
+			if !slices.Contains(e.Identities, identity) {
+				e.Identities = append(e.Identities, identity)
+			}
 		}
 	}
 	return e

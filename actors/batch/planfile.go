@@ -29,6 +29,7 @@ const (
 	tagFailed
 	tagReused
 	tagCorrected
+	tagCited // like tagReused, followed by the sources
 )
 
 // A planMark follows so many rows, or so many bytes.
@@ -83,6 +84,8 @@ func (w *planWriter) write(r *plannedRow) error {
 			b = binary.AppendUvarint(append(b, tagLine), uint64(c.line))
 		case c.known.Corrected:
 			b = appendText(append(b, tagCorrected), c.known.Text)
+		case c.known.Sources != "":
+			b = appendText(appendText(append(b, tagCited), c.known.Text), c.known.Sources)
 		case c.known.Answered:
 			b = appendText(append(b, tagReused), c.known.Text)
 		case c.known.Failure != "":
@@ -160,6 +163,8 @@ func (p *planReader) row() *plannedRow {
 			c.line = int64(p.number())
 		case tagReused, tagCorrected:
 			c.known = columns.Answer{Text: p.text(), Answered: true, Reused: tag == tagReused, Corrected: tag == tagCorrected}
+		case tagCited:
+			c.known = columns.Answer{Text: p.text(), Answered: true, Reused: true, Sources: p.text()}
 		case tagFailed:
 			c.known.Failure = p.text()
 		default:

@@ -202,7 +202,7 @@ func (p *planner) lookup(ctx context.Context, rows []*plannedRow, ask int) error
 			continue
 		}
 		e := found[at[c.prompt]]
-		c.prompt, c.known, p.wide = "", cachedAnswer(e), p.wide || columns.Wide(e.Text)
+		c.prompt, c.known, p.wide = "", cachedAnswer(e), p.wide || columns.Wide(e.Text+e.Sources)
 		if p.reused != nil {
 			p.reused(ask, e)
 		}

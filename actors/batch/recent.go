@@ -52,5 +52,5 @@ func (a *recentAnswers) put(key lineKey, r *task.Record) {
 		a.young, a.old, a.size = map[lineKey]columns.Answer{}, a.young, 0
 	}
 	a.young[key] = v
-	a.size += 200 + len(v.Text) + len(v.Failure) + len(v.Warning) // with the map's own
+	a.size += 200 + len(v.Text) + len(v.Failure) + len(v.Warning) + len(v.Sources) // with the map's own
 }

@@ -83,6 +83,7 @@ type RowCell struct {
 	Text    string   `json:"text,omitempty" required:"false" doc:"The answer as JSON, if the question has columns or a schema."`
 	Error   string   `json:"error,omitempty" required:"false"`
 	Warning string   `json:"warning,omitempty" required:"false"`
+	Sources string   `json:"sources,omitempty" required:"false" doc:"With a collection: titles, files and pages of the cited passages."`
 }
 
 var errPageFull = errors.New("the page is full")
@@ -229,7 +230,7 @@ func (p *pager) rowOf(r *plannedRow, answers []columns.Answer) Row {
 	copy(row.Cells, r.cells)
 	worst := len(RowStates) - 1
 	for i, a := range answers {
-		c := RowCell{Warning: a.Warning}
+		c := RowCell{Warning: a.Warning, Sources: a.Sources}
 		if c.Values, a = p.q.Asks[i].Split(a); a.Answered && p.q.Asks[i].Schema != nil {
 			c.Text = a.Text
 		}

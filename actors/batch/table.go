@@ -51,6 +51,8 @@ type Question struct {
 	columns.Parameters
 
 	Format json.RawMessage `json:"response_format,omitempty" required:"false" doc:"As in a task. The whole answer fills column."`
+
+	Collection string `json:"collection,omitempty" required:"false" doc:"Answer from the documents of this collection, with sources."`
 }
 
 // Limits of a Table.
@@ -70,7 +72,7 @@ func (t *Table) text() string {
 // needsJob reports whether the table has a field that only jobs know.
 func (t *Table) needsJob() bool {
 	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || t.NeedsFlows() || slices.ContainsFunc(t.Questions, func(q Question) bool {
-		return q.When != "" || q.Model != "" || q.System != "" || len(q.Steps) > 0 || !q.Empty() || q.Format != nil
+		return q.When != "" || q.Model != "" || q.System != "" || len(q.Steps) > 0 || !q.Empty() || q.Format != nil || q.Collection != ""
 	})
 }
 
@@ -122,6 +124,7 @@ func (t *Table) questions() (*columns.Questions, error) {
 	names := map[string]bool{}
 	for i, x := range t.Questions {
 		a := columns.Ask{Question: x.Question, When: x.When, Model: x.Model, System: x.System, Steps: x.Steps, Parameters: x.Parameters}
+		a.Collection = x.Collection
 		ways := 0
 		for _, given := range []bool{x.Column != "", x.Columns != "", len(x.Schema) > 0} {
 			if given {

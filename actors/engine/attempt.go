@@ -118,7 +118,9 @@ func (w *Worker) launch(c actor.Context, r *run, engine Engine, trial bool) {
 		if err == nil {
 			w.Meter.Cost.WithLabelValues(w.Engine.Name()).Add(answer.Cost)
 			w.Meter.Tenants.Tokens(tenant.Of(r.ID), answer.PromptTokens, answer.OutputTokens)
-			if r.Record.Line != nil {
+			if r.Record.Line == nil && r.Record.Parent == nil { // Only the answer cache needs it.
+				answer.Identity = ""
+			} else if answer.Identity == "" {
 				answer.Identity = w.Identity.Of(r.Record.Lane().Model, serves)
 			}
 			err = task.Rejected(&answer, w.check(r.Work, &answer))

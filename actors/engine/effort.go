@@ -84,6 +84,14 @@ func (r *Request) effort() string {
 	return r.defaults.ReasoningEffort
 }
 
+// EffortFields returns the fields of all spellings, for a caller that writes a whole request.
+func EffortFields(effort string) map[string]json.RawMessage {
+	if effort == "" {
+		return nil
+	}
+	return effortFields(effort, allSpellings)
+}
+
 // effortFields returns the request fields for one of task.ReasoningEfforts.
 func effortFields(effort string, use spellings) map[string]json.RawMessage {
 	thinking, template := `{"type":"disabled"}`, `{"enable_thinking":false}`

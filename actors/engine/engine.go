@@ -89,7 +89,8 @@ type Response struct {
 	Status int             // of a Raw request; 200
 	Raw    json.RawMessage // the whole answer to it, on one line; Text is empty then
 
-	Details json.RawMessage // of a flow; see task.Answer
+	Details  json.RawMessage // of a flow; see task.Answer
+	Identity string          // of a flow: those of the models that answered its subtasks
 
 	Warning   string // what may be wrong with the answer
 	Truncated bool   // the engine read less than the whole prompt

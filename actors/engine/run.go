@@ -114,6 +114,7 @@ func (r *Runner) Ask(ctx context.Context, e Engine, q *Request, w *task.Work, a 
 	r.Meter.Observe(metrics.PhaseRun, a.EndedAt.Sub(a.StartedAt))
 	a.Status, a.Body, a.Reasoning, a.Details = res.Status, res.Raw, res.Reasoning, res.Details
 	a.Text, a.FinishReason, a.Model, a.PromptTokens, a.OutputTokens = res.Text, res.FinishReason, res.Model, res.PromptTokens, res.OutputTokens
+	a.Identity = res.Identity
 	if a.Warning = res.Warning; res.Truncated {
 		r.Meter.Truncated.WithLabelValues(e.Name()).Inc()
 	}

@@ -137,7 +137,7 @@ func (r *Record) askTool(e *scene, at place) (a Ask, err error) {
 	a = Ask{DataAt: -1, Format: r.FormatOr(), Tool: &Call{Question: at.question}}
 	kind, data := r.flowAt(at), ""
 	switch kind {
-	case FlowReport:
+	case FlowReport, FlowQuestion:
 	case FlowMap:
 		if e.data == nil {
 			return a, ErrNeedsData

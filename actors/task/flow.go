@@ -10,6 +10,8 @@ import (
 const (
 	FlowMap    = "map"    // the parts of a map, and all merges except the last one
 	FlowReport = "report" // the prompt of a task with Spec.Report or Record.Overflow
+
+	FlowQuestion = "question" // the prompt of a task with Spec.Collection
 )
 
 // FlowKind is the kind of tool that runs all flows. Its target is the model that the subtasks ask,
@@ -30,7 +32,7 @@ type FlowTool interface {
 
 // FlowCall is the part of a Call that only a flow has.
 type FlowCall struct {
-	Kind  string // FlowMap, FlowReport or the kind of a FlowTool
+	Kind  string // FlowMap, FlowReport, FlowQuestion or the kind of a FlowTool
 	Model string // the queue of the subtasks that name no model
 	Data  string // the content of data_url, for FlowMap
 
@@ -59,6 +61,8 @@ func (r *Record) flowAt(at place) string {
 	case at.done:
 	case step == nil && r.IsReport():
 		return FlowReport
+	case step == nil && r.Spec.Collection != "":
+		return FlowQuestion
 	case step == nil:
 	case step.Map != nil && at.part.Level == 0 && r.Parallel:
 		return FlowMap

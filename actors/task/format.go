@@ -40,6 +40,9 @@ func parseFormat(raw json.RawMessage) (Format, error) {
 	return f, badFormat("has type %q: use text, json_object or json_schema", f.Type)
 }
 
+// IsJSONFormat tells whether a response_format demands JSON.
+func IsJSONFormat(format json.RawMessage) bool { return isJSON(format) }
+
 func badFormat(format string, args ...any) error {
 	return fault.New(fault.Invalid, "task.validate", "response_format", format, args...)
 }

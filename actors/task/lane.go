@@ -14,7 +14,7 @@ const EndpointTool = "tool"
 // Lane is the lot, without a tenant, that the next question waits in: its step's, else the task's.
 func (r *Record) Lane() Lot {
 	own := r.ownLane()
-	if !r.Spec.OwnLanes() && !r.Parallel && !r.IsReport() {
+	if !r.Spec.OwnLanes() && !r.Parallel && !r.IsReport() && r.Spec.Collection == "" {
 		return own
 	}
 	at, _ := r.Spec.walk(r.Answers)

@@ -75,9 +75,15 @@ type Answer struct {
 	Part         *Part     `json:"part,omitempty"`   // of a step with a map
 	Second       *Place    `json:"second,omitempty"` // where a second run of the attempt made it; nil: it is of the engine that claimed it
 
-	Identity string `json:"identity,omitempty"` // of the model, for lines of batches; see engine.Identity
+	Identity string `json:"identity,omitempty"` // of the model, for lines and subtasks; see Identities
 
 	Details json.RawMessage `json:"details,omitempty"` // of a flow, like the facts of a report
+}
+
+// Identities returns the identities of the models that wrote the answer; see engine.Identity. The
+// answer of a flow can have several, one on each line of Identity.
+func (a *Answer) Identities() []string {
+	return strings.FieldsFunc(a.Identity, func(r rune) bool { return r == '\n' })
 }
 
 // Place is an engine of a node.

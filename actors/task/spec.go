@@ -60,6 +60,8 @@ type Spec struct {
 	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of the request to the engine, like {\"top_k\":20}. null removes a default of the engine's settings."`
 
 	Report *Report `json:"report,omitempty" doc:"Answer the prompt with a report about tables, in which every number is computed."`
+
+	Collection string `json:"collection,omitempty" doc:"Answer the prompt from the documents of this collection, with citations."`
 }
 
 // Message is one turn of a conversation.
@@ -218,6 +220,9 @@ func (s *Spec) checkFields() error {
 		return err
 	}
 	if err := s.validateDataTools(); err != nil {
+		return err
+	}
+	if err := s.validateQuestion(); err != nil {
 		return err
 	}
 	if err := s.validateReport(); err != nil {

@@ -393,7 +393,7 @@ func (f *form) functions() template.FuncMap {
 		"trim":     each(strings.TrimSpace),
 		"lower":    each(strings.ToLower),
 		"upper":    each(strings.ToUpper),
-		"urlquery": each(urlEscape),
+		"urlquery": each(EscapeURL),
 		"eq":       f.equal,
 		"ne": func(a, b any) (bool, error) {
 			same, err := f.equal(a, b)
@@ -473,8 +473,8 @@ func (f *form) functions() template.FuncMap {
 	}
 }
 
-// urlEscape makes a text safe as one part of a URL's path, or as a value in its query.
-func urlEscape(s string) string {
+// EscapeURL makes a text safe as one part of a URL's path, or as a value in its query.
+func EscapeURL(s string) string {
 	if strings.Trim(s, ".") == "" {
 		return strings.ReplaceAll(s, ".", "%2E") // as it is, it would climb in a path
 	}

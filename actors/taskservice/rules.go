@@ -91,6 +91,11 @@ func (s *Service) mayRun(ctx context.Context, spec *task.Spec, check *checker) e
 			return err
 		}
 	}
+	if spec.Collection != "" && s.o.Collection != nil {
+		if err := s.o.Collection(ctx, spec.Collection); err != nil {
+			return err
+		}
+	}
 	if s.o.Tool != nil {
 		for field, t := range spec.Tools() {
 			if err := s.o.Tool(ctx, field, t); err != nil {

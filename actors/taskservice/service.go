@@ -40,6 +40,9 @@ type Options struct {
 
 	// Report refuses a report that the cluster cannot write.
 	Report func(ctx context.Context, r *task.Report) error
+
+	// Collection refuses a question about a collection that the cluster cannot search.
+	Collection func(ctx context.Context, name string) error
 }
 
 // Settings can change while a Service runs; see Service.Set.

@@ -22,6 +22,9 @@ autoglm actor history account alice --last 10`,
 	"actor list": `
 autoglm actor list account
 autoglm actor list account --after alice --limit 1000000 > ids`,
+	"ask": `
+autoglm ask --collection handbook 'How many days of leave do I get?'
+autoglm ask --collection handbook 'Who approves travel?' -o json`,
 	"audit": `
 autoglm audit --limit 50
 autoglm audit --tenant acme -o json`,

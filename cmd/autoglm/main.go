@@ -3,6 +3,7 @@
 //	serve                          a node: API, durable tasks, engines
 //	submit get watch cancel        tasks
 //	delete list
+//	ask                            a question about a collection of documents
 //	task                           what happened to one, and why it waits
 //	dead                           those that failed, and trying them again
 //	results export                 what became of them, as JSONL, CSV or Parquet
@@ -73,7 +74,7 @@ func newRoot(app *cli.App) *cobra.Command {
 	}
 	group("tasks", newTable(app), newEval(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app),
 		newTask(app), newDead(app), newResults(app), newExport(app), newBatch(app), newRecipe(app), newSchedule(app),
-		newCollection(app), newSink(app), newSource(app))
+		newCollection(app), newAsk(app), newSink(app), newSource(app))
 	group("node", newServe(app), newInit(app), newDev(app), newStatus(app), newDoctor(app), newConfig(app), newModel(app), newActor(app),
 		newCluster(app), newAPIKeys(app), newQuota(app), newUsage(app), newAudit(app), newCallbackSecret(app),
 		newBackup(app), newBackups(app), newRestore(app), newEncryptionKey(app))

@@ -42,6 +42,11 @@ func (f *tableFlags) readTableWith(ctx context.Context, app *cli.App, questions 
 	if len(t.Questions) == 0 {
 		return cli.Usage("there is no question: use --ask 'country=Country of {City}', or --recipe")
 	}
+	for i := range t.Questions {
+		if f.collection != "" && (f.fromFlag[i] || len(questions) == 0) {
+			t.Questions[i].Collection = f.collection
+		}
+	}
 	override(t, &f.given, f.parameters.cmd.Flags().Changed)
 	f.job.Table = t
 	if f.job.Questions, err = t.Parse(); err != nil {
@@ -141,7 +146,8 @@ var requestField = regexp.MustCompile(`^(4\d\d [A-Za-z ]+: )?'?(?:table\.)?(?:qu
 // fieldFlags are the flags that set the fields of a request.
 var fieldFlags = map[string]string{"questions": "--ask", "model": "--model", "system": "--system", "sample": "--sample",
 	"max_tokens": "--max-tokens", "temperature": "--temperature", "reasoning_effort": "--reasoning-effort", "params": "--param",
-	"completion_window": "--window", "priority": "--priority", "response_format": "the schema of --columns or --schema"}
+	"completion_window": "--window", "priority": "--priority", "response_format": "the schema of --columns or --schema",
+	"collection": "--collection"}
 
 // inUserTerms makes an error about a field of the request name the flag or the recipe instead.
 func (f *tableFlags) inUserTerms(err error) error {

@@ -40,6 +40,8 @@ type Entry struct {
 	Job        string   `json:"job,omitempty"`        // that asked for it
 	Identities []string `json:"identities,omitempty"` // of the models that wrote it
 	Permanent  bool     `json:"permanent,omitempty"`  // A person wrote it, so it does not expire.
+	Versions   string   `json:"versions,omitempty"`   // of the collections that the question searches
+	Sources    string   `json:"sources,omitempty"`    // the places of its citations
 
 	// What the answer took, for estimates.
 	PromptTokens int     `json:"in,omitempty"`

@@ -39,6 +39,8 @@ type Ask struct {
 	Parameters
 
 	Format json.RawMessage // response_format of an answer that fills one column as it is
+
+	Collection string // whose documents answer the question; "": none
 }
 
 // Example is a question with the answer that a person wrote.

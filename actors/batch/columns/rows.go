@@ -74,6 +74,7 @@ func (q *Questions) Added() (all []tablefile.Added) {
 func (q *Questions) Spec(ask int, question string) *task.Spec {
 	a := &q.Asks[ask]
 	s := &task.Spec{Prompt: question, System: cmp.Or(a.System, q.System), Model: cmp.Or(a.Model, q.Model), Steps: a.Steps}
+	s.Collection = a.Collection
 	a.Apply(q.Apply(s))
 	if a.Schema != nil {
 		format := json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(a.Schema) + `}}`)
@@ -181,6 +182,7 @@ type Answer struct {
 	Answered bool
 	Failure  string // why there is no answer
 	Warning  string // about Text
+	Sources  string // of Text, for a question about a collection; see SourcesOf
 
 	Incomplete bool // The Failure is an answer that was cut off or empty.
 	Skipped    bool // Nothing was asked, because the condition is false or the cells are empty.
@@ -199,6 +201,17 @@ func AnswerOf(text, warning string, complete bool) Answer {
 		return Answer{Failure: reason, Incomplete: true}
 	}
 	return Answer{Text: text, Answered: true, Warning: warning}
+}
+
+// SourcesOf lists the different places of citations.
+func SourcesOf(citations []task.Citation) string {
+	var places []string
+	for _, c := range citations {
+		if !slices.Contains(places, c.String()) {
+			places = append(places, c.String())
+		}
+	}
+	return strings.Join(places, "; ")
 }
 
 // Failure is a cell without an answer.
@@ -248,6 +261,9 @@ const (
 	WarningsColumn = "warnings"
 )
 
+// sourcesSuffix follows the first column of a question in the name of the column with its sources.
+const sourcesSuffix = "_sources"
+
 // Notes says whether a table gets the ErrorsColumn and the WarningsColumn.
 type Notes struct{ Errors, Warnings bool }
 
@@ -283,6 +299,11 @@ func (q *Questions) addedWith(columns []string, notes Notes) []tablefile.Added {
 		}
 		added = append(added, tablefile.Added{Name: name})
 	}
+	for i := range q.Asks {
+		if a := &q.Asks[i]; a.Collection != "" {
+			add(a.Columns[0].Name + sourcesSuffix)
+		}
+	}
 	if notes.Errors {
 		add(ErrorsColumn)
 	}
@@ -303,6 +324,11 @@ type RowNotes struct{ Error, Warning string }
 // WriteWithNotes is Write with notes that precede those of the answers.
 func (w *Writer) WriteWithNotes(row tablefile.Row, answers []Answer, notes RowNotes) error {
 	values, failures := w.q.Values(w.source.Columns(), row, answers)
+	for i := range w.q.Asks {
+		if w.q.Asks[i].Collection != "" {
+			values = append(values, answers[i].Sources)
+		}
+	}
 	if w.notes.Errors {
 		var reasons []string
 		if notes.Error != "" {

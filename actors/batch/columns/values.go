@@ -25,6 +25,10 @@ func (a *Ask) Split(answer Answer) ([]string, Answer) {
 	return values, answer
 }
 
+// TakesExamples reports whether examples can precede the question. Templates of steps and the
+// search of a collection need the question as the prompt of its task.
+func (a *Ask) TakesExamples() bool { return len(a.Steps) == 0 && a.Collection == "" }
+
 // Fits reports whether a text can be split into the columns.
 func (a *Ask) Fits(text string) bool {
 	_, err := a.values(text)

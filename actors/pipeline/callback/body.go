@@ -40,6 +40,7 @@ type data struct {
 	CreatedAt    time.Time         `json:"created_at"`
 	EndedAt      time.Time         `json:"ended_at"`
 	Metadata     map[string]string `json:"metadata,omitempty"`
+	Citations    []task.Citation   `json:"citations,omitempty"`
 }
 
 // TenantField returns the field "tenant" of a webhook about the entity with this qualified id. It
@@ -73,6 +74,7 @@ func Body(id string, r task.Record) ([]byte, error) {
 		FinishReason: v.Finish, CreatedAt: v.CreatedAt.UTC(), EndedAt: r.EndedAt.UTC(), Metadata: v.Metadata, HasReport: v.HasReport,
 		// A callback does not count the tokens of answers that did not match their response_format.
 		PromptTokens: v.Usage.PromptTokens - r.Lost.Prompt, OutputTokens: v.Usage.CompletionTokens - r.Lost.Output}
+	d.Citations = v.Citations
 	var last task.Answer
 	if n := len(r.Answers); n > 0 {
 		last = r.Answers[n-1]

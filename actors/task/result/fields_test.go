@@ -46,7 +46,8 @@ var shapes = []shape{{
 }, {
 	name:    "wire.BriefOf (node/api/wire/task.go)",
 	json:    func(t *testing.T, s sample) []byte { return marshal(t, wire.BriefOf(tenant.Bare(s.id), s.record)) },
-	leftOut: "prompt answer reasoning answers response finish_reason warning incomplete has_report engine usage started_at run_seconds",
+	leftOut: "prompt answer reasoning answers response finish_reason warning incomplete has_report " +
+		"citations engine usage started_at run_seconds",
 	changed: map[string]string{"model": "model"},
 }, {
 	name: "callback.Body (actors/pipeline/callback/body.go)",
@@ -68,7 +69,7 @@ var shapes = []shape{{
 		}
 		return marshal(t, columns)
 	},
-	leftOut: "reasoning answers warning incomplete has_report engine started_at run_seconds",
+	leftOut: "reasoning answers warning incomplete has_report citations engine started_at run_seconds",
 	changed: map[string]string{"attempt": "attempts", "usage": "prompt_tokens", "error": "error_kind", "response": "response",
 		"metadata": "metadata"},
 }}

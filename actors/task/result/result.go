@@ -46,6 +46,8 @@ type Result struct {
 	Metadata   map[string]string `json:"metadata,omitempty"`
 	RetriedAs  string            `json:"retried_as,omitempty" doc:"Only in the output of autoglm submit --wait: id of the task that retried this failed one and has this result."`
 	Cursor     string            `json:"cursor,omitempty" doc:"Only on some lines: a later request can continue here. A line with only a cursor is a sign of life."`
+
+	Citations []task.Citation `json:"citations,omitempty" doc:"With a collection: the passages that support the answer."`
 }
 
 // Summary returns the fields that do not depend on the answers, so it is cheap enough for lists.
@@ -81,7 +83,7 @@ func Of(id string, r *task.Record, prompt bool) Result {
 			v.RunSeconds = a.EndedAt.Sub(a.StartedAt).Seconds()
 		}
 	}
-	v.Model, v.HasReport = r.ResultModel(), ReportOf(r) != nil
+	v.Model, v.HasReport, v.Citations = r.ResultModel(), ReportOf(r) != nil, r.Citations()
 	return v
 }
 

@@ -79,6 +79,8 @@ func samples(t *testing.T) []sample {
 	add("/acme/refused", line, claim(1), refused, task.Fact{Event: task.Retried, As: "new"})
 	add("failed-step", steps, claim(1), step, claim(2), refused)
 	add("cancelled", submit(task.Spec{Messages: []task.Message{{Role: "user", Content: "hi"}}}), cancel)
+	cited := task.Answer{Text: "a", Details: []byte(`{"citations":[{"id":"1","title":"t","source":"s.pdf","page":2,"text":"a b"}]}`)}
+	add("cited", submit(task.Spec{Prompt: "p", Collection: "c"}), claim(1), answer(task.Answered, cited))
 	add("cancelled-step", steps, claim(1), step, claim(2), malformed, cancel)
 	add("report", submit(task.Spec{Prompt: "p", DataURL: "https://h.example/t.csv", Report: &task.Report{}}), claim(1),
 		answer(task.Answered, task.Answer{Text: "# Sales", Details: []byte(`{"title":"Sales"}`)}))

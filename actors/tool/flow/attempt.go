@@ -3,6 +3,7 @@ package flow
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +30,8 @@ type attempt struct {
 	stages int    // so far
 	stored int    // bytes of the subtasks so far
 	model  string // as an engine named it in the newest answer
+
+	identities []string // of the models that have answered, without duplicates
 }
 
 func (a *attempt) Task() *task.Record { return &a.call.Flow.Work.Record }
@@ -165,6 +168,13 @@ func (r *stageRun) record(end subtaskEnd) error {
 	r.progress.Tokens.Output += tokens.Output
 	for _, cost := range end.record.Costs() {
 		r.progress.Costs = r.progress.Costs.Plus(cost)
+	}
+	for i := range end.record.Answers {
+		for _, identity := range end.record.Answers[i].Identities() {
+			if !slices.Contains(r.identities, identity) {
+				r.identities = append(r.identities, identity)
+			}
+		}
 	}
 	result := resultOf(end.record)
 	if tokens != (task.Tokens{}) {

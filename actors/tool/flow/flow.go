@@ -3,6 +3,7 @@ package flow
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool"
@@ -19,8 +20,8 @@ type Func func(ctx context.Context, r Run) (Output, error)
 // kinds changes only while packages are initialized.
 var kinds = map[string]Func{task.FlowMap: parallelMap}
 
-// Register adds the Func for task.FlowReport or for the kind of a task.FlowTool. It must be called
-// from an init function.
+// Register adds the Func for task.FlowReport, task.FlowQuestion or the kind of a task.FlowTool. It
+// must be called from an init function.
 func Register(kind string, f Func) { kinds[kind] = f }
 
 // Run is what a Func can use. It is not safe for concurrent use.
@@ -77,6 +78,10 @@ type Result struct {
 	Warning    string
 	Incomplete task.Incomplete
 	Failure    *task.Failure // nil if the subtask is completed
+
+	// These are from the journal, so a repeated attempt gets the same values.
+	Tokens task.Tokens
+	Took   time.Duration // in engines and tools, without waits and interrupted attempts
 }
 
 // Err returns nil for a completed subtask. Otherwise it returns an error that ends the task of the
@@ -89,9 +94,19 @@ func (r *Result) Err() error {
 	return &task.FlowFailure{Failure: task.Failure{Kind: f.Kind, Message: f.Message, Remedy: f.Remedy, Answer: f.Answer}}
 }
 
+// Overflowed tells whether the subtask failed because its prompt was too long for the model.
+func (r *Result) Overflowed() bool {
+	return r.Failure != nil && r.Failure.Kind == fault.TooLarge.String()
+}
+
 // resultOf reads the record of an ended subtask.
 func resultOf(r *task.Record) Result {
-	res := Result{ID: r.Spec.ID, Model: r.ResultModel()}
+	res := Result{ID: r.Spec.ID, Model: r.ResultModel(), Tokens: r.Tokens()}
+	for i := range r.Attempts {
+		if a := &r.Attempts[i]; a.Answer != nil || a.Error != nil && a.Outcome != task.LeaseLost.String() {
+			res.Took += a.EndedAt.Sub(a.ClaimedAt)
+		}
+	}
 	switch r.State {
 	case task.Completed:
 		last := &r.Answers[len(r.Answers)-1]
@@ -109,4 +124,5 @@ type Output struct {
 	Text    string          // up to task.ToolOutputMax bytes
 	Details json.RawMessage // for programs; see task.Answer
 	Warning string
+	CutOff  bool // The length limit has ended Text.
 }

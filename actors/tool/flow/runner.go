@@ -2,6 +2,7 @@ package flow
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -86,7 +87,11 @@ func (r *Runner) Do(ctx context.Context, q *engine.Request) (*engine.Response, e
 	if len(out.Details) > DetailsMax {
 		return nil, tool.Fault(fault.TooLarge, call.Kind, "the details of the answer exceed the limit of %d bytes", DetailsMax)
 	}
-	return &engine.Response{Text: out.Text, Details: out.Details, Warning: out.Warning, Model: a.model}, nil
+	res := &engine.Response{Text: out.Text, Details: out.Details, Warning: out.Warning, Model: a.model}
+	if res.Identity = strings.Join(a.identities, "\n"); out.CutOff {
+		res.FinishReason = "length"
+	}
+	return res, nil
 }
 
 // postponed returns an error after which the task waits for a while, at no cost of a try.

@@ -140,6 +140,8 @@ type Question struct {
 	Parameters
 
 	Format json.RawMessage `json:"response_format,omitempty"` // as in a task; only with Column
+
+	Collection string `json:"collection,omitempty"` // whose documents answer the question
 }
 
 // Parameters are the fields of the same names in each task of a table or a question.

@@ -65,6 +65,7 @@ type RowCell struct {
 	Text    string   `json:"text"`   // the answer as JSON, if the question has columns or a schema
 	Error   string   `json:"error"`
 	Warning string   `json:"warning"`
+	Sources string   `json:"sources"` // of an answer from a collection
 }
 
 // Prompt is a question about one row, with its answer if the caller has one.

@@ -41,6 +41,8 @@ type Task struct {
 
 	HasReport bool `json:"has_report,omitempty" doc:"The first answer is a report: see GET /v1/tasks/{id}/report."`
 
+	Citations []task.Citation `json:"citations,omitempty" doc:"With a collection: the passages that support the answer."`
+
 	Parent string       `json:"parent,omitempty" doc:"For a subtask: id of the task that submitted it."`
 	Stages []task.Stage `json:"stages,omitempty" doc:"Progress of the subtasks of a report, a map or a loop."`
 }
@@ -78,6 +80,8 @@ func TaskOf(id string, r *task.Record) *Task {
 		t.Priority = &p
 	}
 	t.ID, t.TraceID, t.Stages, t.HasReport = id, r.TraceID(), r.Stages, v.HasReport
+	t.ID, t.TraceID, t.Stages = id, r.TraceID(), r.Stages
+	t.Citations = v.Citations
 	if r.Parent != nil {
 		t.Parent = r.Parent.ID
 	}
@@ -144,7 +148,7 @@ type List struct {
 func ResultFrom(t *Task) Result {
 	v := Result{ID: t.ID, State: t.State, Answer: t.Answer, Answers: t.Answers, Response: t.Response, Error: t.Error, Model: t.Model,
 		Usage: &t.Usage, CreatedAt: &t.CreatedAt, EndedAt: t.EndedAt, Metadata: t.Metadata,
-		Reasoning: t.Reasoning, Warning: t.Warning, Incomplete: t.Incomplete, HasReport: t.HasReport}
+		Reasoning: t.Reasoning, Warning: t.Warning, Incomplete: t.Incomplete, HasReport: t.HasReport, Citations: t.Citations}
 	n := len(t.Attempts)
 	if n == 0 {
 		return v

@@ -61,7 +61,8 @@ func (j *Job) count(row client.Row, c *Count) []columns.Answer {
 			answers[i].Failure = cmp.Or(cell.Error, "the batch ended before it was asked")
 			c.FailedCells++
 		default:
-			answers[i] = columns.Answer{Text: cmp.Or(cell.Text, cell.Values[0]), Answered: true, Warning: cell.Warning}
+			answers[i] = columns.Answer{Text: cmp.Or(cell.Text, cell.Values[0]), Answered: true, Warning: cell.Warning,
+				Sources: cell.Sources}
 			c.Wide = c.Wide || slices.ContainsFunc(cell.Values, columns.Wide)
 		}
 		if c.Cells++; answers[i].Warning != "" {

@@ -10,8 +10,9 @@ from .client import Client
 from .collection import AddedFiles, Passage, Passages
 from .errors import (AnswerWarning, ConflictError, Error, InvalidError, NotFoundError, QuestionsError, RefusedError,
                      TaskError, UnavailableError)
+from .result import CitedAnswer
 from .rows import Answers
 
 __all__ = ["AnswerWarning", "Answers", "AsyncClient", "Client", "ConflictError", "Error", "InvalidError",
            "NotFoundError", "QuestionsError", "RefusedError", "TaskError", "UnavailableError",
-           "AddedFiles", "Passage", "Passages"]
+           "AddedFiles", "CitedAnswer", "Passage", "Passages"]

@@ -9,6 +9,7 @@ from typing import Any, Callable, Iterable, Mapping, TypeVar, overload
 
 from .client import Client, Errors, FrameT, Path, Recipe
 from .collection import AddedFiles, Passages
+from .result import CitedAnswer
 from .rows import Answers
 
 T = TypeVar("T")
@@ -48,18 +49,23 @@ class AsyncClient:
 
     @overload
     async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ..., *,
+                  collection: str, max_tokens: int | None = ..., temperature: float | None = ...,
+                  reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...) -> CitedAnswer: ...
+
+    @overload
+    async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ..., *,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> str: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> str: ...
 
     @overload
     async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: type[T],
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> T: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> T: ...
 
     @overload
     async def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: dict[str, Any],
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> Any: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Any: ...
 
     async def ask(self, prompt: str, model: str | None = None, system: str | None = None, schema: Any = None,
                   **options: Any) -> Any:
@@ -71,38 +77,39 @@ class AsyncClient:
                   column: str | None = ..., schema: Any = ..., model: str | None = ...,
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     @overload
     async def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ...,
                   model: str | None = ..., system: str | None = ..., fresh: bool = ..., progress: bool = ...,
                   errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
-                  reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...) -> FrameT: ...
+                  reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...,
+                  collection: str | None = ...) -> FrameT: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> Answers[str | None]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[str | None]: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: type[T], model: str | None = ...,
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> Answers[T | None]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[T | None]: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: dict[str, Any], model: str | None = ...,
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> Answers[Any]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[Any]: ...
 
     @overload
     async def map(self, data: Iterable[Mapping[str, Any]], question: str, *, column: str | None = ...,
                   schema: Any = ..., model: str | None = ..., system: str | None = ..., fresh: bool = ...,
                   progress: bool = ..., errors: Errors = ..., max_tokens: int | None = ...,
                   temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     async def map(self, data: Any, question: str, **options: Any) -> Any:
         """See Client.map."""

@@ -19,7 +19,7 @@ from .errors import AnswerWarning, InvalidError, QuestionsError, TaskError
 from .job import MEMORY_MAX, Job
 from .nodes import from_environment
 from .outcome import Outcome
-from .result import incomplete, summarise
+from .result import CitedAnswer, incomplete, summarise
 from .rows import Answers, Frame, Rows, Texts, read
 from .schema import Schema, schema_of
 from .store import Store, default_path
@@ -58,29 +58,37 @@ class Client:
 
     @overload
     def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ..., *,
+            collection: str, max_tokens: int | None = ..., temperature: float | None = ...,
+            reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...) -> CitedAnswer: ...
+
+    @overload
+    def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., schema: None = ..., *,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> str: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> str: ...
 
     @overload
     def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: type[T],
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> T: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> T: ...
 
     @overload
     def ask(self, prompt: str, model: str | None = ..., system: str | None = ..., *, schema: dict[str, Any],
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> Any: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Any: ...
 
     def ask(self, prompt: str, model: str | None = None, system: str | None = None, schema: Any = None, *,
             max_tokens: int | None = None, temperature: float | None = None, reasoning_effort: str | None = None,
-            params: Mapping[str, Any] | None = None) -> Any:
+            params: Mapping[str, Any] | None = None, collection: str | None = None) -> Any:
         """Runs one task and returns its answer: a text, or an object if there is a schema.
 
+        With a collection, the text is a CitedAnswer, whose attribute citations has the passages that support it.
         An answer that is cut off or empty raises TaskError. See map for the other arguments.
         """
         form = None if schema is None else schema_of(schema)
         fields = _fields(model, system, form, max_tokens, temperature, reasoning_effort, params)
         task: Any = {"task_id": str(uuid.uuid4()), "prompt": prompt, **fields}
+        if collection:
+            task["collection"] = collection
         submitted = self._nodes.call("POST", "/v1/tasks", task)  # a repetition is harmless, as the task has an id
         if submitted.get("warning"):
             warnings.warn(submitted["warning"], stacklevel=2)
@@ -96,7 +104,7 @@ class Client:
             warnings.warn(task["warning"], AnswerWarning, stacklevel=2)
         answer = task["answer"]
         if form is None:
-            return answer
+            return CitedAnswer(answer, task.get("citations", ())) if collection else answer
         try:
             return form.parse(answer)
         except (TypeError, ValueError) as e:
@@ -107,42 +115,43 @@ class Client:
             column: str | None = ..., schema: Any = ..., model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     @overload
     def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ..., model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> FrameT: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> FrameT: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> Answers[str | None]: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[str | None]: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: type[T], model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> Answers[T | None]: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[T | None]: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: dict[str, Any], model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ...) -> Answers[Any]: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[Any]: ...
 
     @overload
     def map(self, data: Iterable[Mapping[str, Any]], question: str, *, column: str | None = ..., schema: Any = ...,
             model: str | None = ..., system: str | None = ..., fresh: bool = ..., progress: bool = ...,
             errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
-            reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...) -> Answers[dict[str, Any]]: ...
+            reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...,
+            collection: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     def map(self, data: Any, question: str, *, column: str | None = None, schema: Any = None, model: str | None = None,
             system: str | None = None, fresh: bool = False, progress: bool = True, errors: Errors = "keep",
             max_tokens: int | None = None, temperature: float | None = None, reasoning_effort: str | None = None,
-            params: Mapping[str, Any] | None = None) -> Any:
+            params: Mapping[str, Any] | None = None, collection: str | None = None) -> Any:
         """Asks a question about each row of data, and returns the data with the answers.
 
         data: a table of pandas, polars or pyarrow, or a list of dicts, which get new columns; the path of a table file,
@@ -154,6 +163,8 @@ class Client:
         temperature: sampling temperature, 0 to 2.
         reasoning_effort: none, minimal, low, medium, high, xhigh or max.
         params: further fields of each request to the engine, like {"top_k": 20}.
+        collection: answer from the documents of this collection. The sources are in a further column, like
+            answer_sources, or in the attribute sources of a list of answers.
         fresh: ask again, although an earlier run has the answer.
         progress: show progress in terminals and notebooks.
         errors: "keep" gives None for failed rows, and the reasons in the column errors, or in the attribute errors of
@@ -168,8 +179,10 @@ class Client:
         rows = read(data)
         table = {name: value for name, value in fields.items() if name != "response_format"}
         table.update(questions=[_question(question, column, form, rows)], fresh=fresh)
+        if collection:
+            table["questions"][0]["collection"] = collection
         try:
-            return self._run(rows, table, [form], progress, errors, fields)
+            return self._run(rows, table, [form], progress, errors, None if collection else fields)
         except InvalidError as e:
             if e.key == "table.questions[0].question" and isinstance(rows, Texts) and "does not have" in e.message:
                 e.remedy = "the data is a list of texts: write {} for the text, or use a list of dicts"

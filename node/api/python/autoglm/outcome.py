@@ -21,6 +21,7 @@ class Cell:
     values: Sequence[Any] | None = None  # one for each column of the question; None: there is no answer
     error: str = ""
     warning: str = ""
+    sources: str = ""
     refused: bool = False  # The schema has refused the answer of a model.
 
 
@@ -43,7 +44,7 @@ class Outcome:
                 self._input[row["row"] - 1] = dict(zip(page["columns"], row["cells"]))
 
     def _cell(self, answer: Mapping[str, Any], names: Sequence[str], form: Schema | None) -> Cell:
-        cell = Cell(answer.get("values"), answer.get("error", ""), answer.get("warning", ""))
+        cell = Cell(answer.get("values"), answer.get("error", ""), answer.get("warning", ""), answer.get("sources", ""))
         if answer["state"] == "pending":
             cell.error = "the job ended before it was asked"
         if cell.values is None or form is None and "text" not in answer:
@@ -76,6 +77,8 @@ class Outcome:
                 answers.errors[i] = cell.error
             if cell.warning:
                 answers.warnings[i] = cell.warning
+            if cell.sources:
+                answers.sources[i] = cell.sources
         return answers
 
     def as_table(self, rows: Rows | None) -> tuple[Any, dict[int, str]]:
@@ -88,6 +91,9 @@ class Outcome:
             for place, name in enumerate(names):
                 rows.fill(name, {i: values[place] for i, values in answers.items()},
                           form.kind(name) if form else "string")
+        for ask, names in enumerate(self._columns):
+            if sources := {i: row[ask].sources for i, row in cells.items() if row[ask].sources}:
+                rows.fill(unused(names[0] + "_sources", rows.names), sources)
         errors, warnings = self._notes(cells, "error"), self._notes(cells, "warning")
         for name, notes in (ERRORS, errors), (WARNINGS, warnings):
             if notes:

@@ -8,6 +8,17 @@ from typing import Any, Iterable, Mapping
 SUMMARIES_MAX = 10  # different warnings that one map issues
 
 
+class CitedAnswer(str):
+    """The answer to a question about a collection."""
+
+    citations: list[dict[str, Any]]  # each with id, title, source, page and text; empty if no answer was found
+
+    def __new__(cls, text: str, citations: Iterable[dict[str, Any]] = ()) -> CitedAnswer:
+        answer = super().__new__(cls, text)
+        answer.citations = list(citations)
+        return answer
+
+
 def incomplete(result: Mapping[str, Any]) -> str:
     """Returns why the answer must not be used as a complete one, or ""."""
     answer, warning = result.get("answer", ""), result.get("warning")

@@ -33,12 +33,14 @@ class Answers(List[T]):
 
     errors: dict[int, str]  # reasons of failures, by position
     warnings: dict[int, str]  # of answers, by position
+    sources: dict[int, str]  # of answers from a collection, by position
 
     def __init__(self, values: Iterable[T] = (), errors: Mapping[int, str] | None = None,
                  warnings: Mapping[int, str] | None = None) -> None:
         super().__init__(values)
         self.errors = dict(errors or {})
         self.warnings = dict(warnings or {})
+        self.sources = {}
 
 
 class Rows(abc.ABC):

@@ -1,0 +1,97 @@
+package question
+
+import (
+	"regexp"
+	"slices"
+)
+
+// verdict says how an answer relates to its passages. The checks compare terms. They catch invented
+// names and numbers, but not a wrong conclusion from true facts.
+type verdict uint8
+
+const (
+	unanswered  verdict = iota + 1 // The model gave no answer.
+	unsupported                    // The passages lack the answer, or are about something else.
+	inferred                       // The passages have the facts, but not the words of the answer.
+	supported
+)
+
+// refusal matches what models write instead of an empty answer.
+var refusal = regexp.MustCompile(`(?i)^(unknown|n/a|unclear)\.?$|^no (answer|information|passage)|` +
+	`\bnot (mentioned|specified|stated|provided|found|given|known)\b|(cannot|can't) be (determined|answered)|` +
+	`(do not|don't) know|未知|不知道|没有找到|未提及|没有提到|无法确定|无法回答`)
+
+func (p *passage) content() string { return p.Title + "\n" + p.excerpt }
+
+// usedPassages returns the passages that a reading rests on, in the order in which they were shown.
+// Small models cite wrong numbers. So a cited passage must share a term with the reading, and the
+// passage that best matches each sentence of the reasoning is added.
+func usedPassages(question string, said reading, shown []passage) (used []passage) {
+	chosen := make([]bool, len(shown))
+	all := termsOf(said.Reasoning + "\n" + said.Answer)
+	own := missingIn(question, all) // what the model adds to the question
+	for _, n := range said.Passages {
+		if n >= 1 && n <= len(shown) {
+			content := shown[n-1].content()
+			chosen[n-1] = countIn(content, own) > 0 || countIn(content, all) > 1 || isChinese(question) != isChinese(content)
+		}
+	}
+	for _, sentence := range sentencesOf(said.Reasoning) {
+		terms := termsOf(sentence)
+		best, most := -1, 0
+		for i := range shown {
+			if n := countIn(shown[i].content(), terms); n > most || n == most && chosen[i] {
+				best, most = i, n
+			}
+		}
+		if most > 1 && 2*most > len(terms) {
+			chosen[best] = true
+		}
+	}
+	for i, p := range shown {
+		if chosen[i] {
+			used = append(used, p)
+		}
+	}
+	return used
+}
+
+// assess compares an answer with the passages that it rests on.
+func assess(question string, said reading, used []passage) verdict {
+	if !tokenPattern.MatchString(said.Answer) || refusal.MatchString(said.Answer) {
+		return unanswered
+	}
+	var evidence string
+	for i := range used {
+		evidence += used[i].content() + "\n"
+	}
+	asked := termsOf(question)
+	claims := missingIn(question, termsOf(said.Answer))
+	facts := missingIn(question, termsOf(said.Reasoning))
+	missing := missingIn(evidence, claims)
+	translated := isChinese(question) != isChinese(evidence)
+	switch {
+	case len(used) == 0:
+		return unsupported
+	case !translated && countIn(evidence, asked) < min(2, (len(asked)+3)/4): // another subject
+		return unsupported
+	case len(claims) == 0 && refusal.MatchString(said.Reasoning):
+		return unanswered
+	case len(claims) == 0: // It is yes, no or one of the choices in the question, so the facts count.
+		if 3*countIn(evidence, facts) >= len(facts) {
+			return supported
+		}
+	case slices.ContainsFunc(missing, isNumber):
+		operands := slices.DeleteFunc(facts, func(term string) bool { return !isNumber(term) || slices.Contains(missing, term) })
+		if len(operands) > 1 && countIn(evidence, operands) == len(operands) {
+			return inferred
+		}
+		return unsupported
+	case 2*len(missing) < len(claims), len(missing) == len(claims)/2 && slices.ContainsFunc(claims, isNumber):
+		return supported
+	}
+	if translated && isChinese(said.Answer) != isChinese(evidence) {
+		return inferred
+	}
+	return unsupported
+}
