@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 func TestStagesOfRepeatedAttempts(t *testing.T) {
@@ -78,4 +80,20 @@ func TestLiteralRendersAsItsText(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, text, ask.Messages[0].Content)
 	}
+}
+
+func TestAMapAsksInTurnIfItsFileIsOnAnotherNode(t *testing.T) {
+	missing, broken := fault.New(fault.NotFound, "fetch", "", "no file"), fault.New(fault.Invalid, "fetch", "", "no text")
+	over := func(url string) Record {
+		spec := &Spec{DataURL: url, Steps: Steps{{Map: &Map{}, Reduce: &Reduce{}}}}
+		return Record{State: Running, Parallel: true, Model: "own", Spec: spec}
+	}
+	file, web := over("file:///d"), over("http://d/")
+	require.True(t, file.MayAskInTurn(missing))
+	require.False(t, file.MayAskInTurn(broken))
+	require.False(t, web.MayAskInTurn(missing))
+	r, err := file.Apply(Fact{Event: Returned, InTurn: true})
+	require.NoError(t, err)
+	require.Equal(t, "own", r.Lane().Model)
+	require.False(t, r.MayAskInTurn(missing), "the next failure is final")
 }

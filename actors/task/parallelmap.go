@@ -20,6 +20,15 @@ func (s *Spec) HasMap() bool {
 	return false
 }
 
+// MayAskInTurn tells whether a map whose flow could not read its data should ask its parts one
+// after the other instead. The node of the model then reads the data. It may be the only node that
+// has the file.
+func (r *Record) MayAskInTurn(err error) bool {
+	at, _ := r.Spec.walk(r.Answers)
+	kind := fault.KindOf(err)
+	return r.flowAt(at) == FlowMap && isFileURL(r.Spec.DataURL) && (kind == fault.Refused || kind == fault.NotFound)
+}
+
 // MapQuestions makes the subtasks of a map that runs as a flow. The answer of the flow is the input
 // of the last merge, as a JSON list of texts. The task asks that merge itself, so its answer is
 // checked, repaired and shown like the answer to any other step. MapQuestions is not safe for
@@ -28,7 +37,7 @@ type MapQuestions struct {
 	record   *Record
 	scene    *scene
 	question int
-	parts    []string
+	parts    []dataPart
 }
 
 // MapQuestions splits the data for the next question, which must be a map.
@@ -51,7 +60,7 @@ func (m *MapQuestions) Parts() int { return len(m.parts) }
 
 // Part returns the subtask for part i.
 func (m *MapQuestions) Part(i int) (*Spec, error) {
-	values := map[string]any{"part": m.parts[i], "index": i, "of": len(m.parts)}
+	values := map[string]any{"part": m.parts[i].text(), "index": i, "of": len(m.parts)}
 	return m.subtask(0, m.record.Spec.step(m.question).Map.Prompt, values)
 }
 

@@ -50,6 +50,7 @@ type Fact struct {
 	Parent   *Parent `json:"parent,omitempty"`    // Submitted: of a subtask
 	Parallel bool    `json:"parallel,omitempty"`  // Submitted: maps run as flows
 	AsReport bool    `json:"as_report,omitempty"` // Returned: a report answers the prompt instead
+	InTurn   bool    `json:"in_turn,omitempty"`   // Returned: maps no longer run as flows
 	Stage    *Stage  `json:"stage,omitempty"`     // Progressed
 }
 
@@ -352,6 +353,7 @@ func (r Record) Apply(f Fact) (Record, error) {
 		if f.Event == OwnerMoved {
 			r.crashed(f)
 		}
+		r.Parallel = r.Parallel && !f.InTurn
 		if f.AsReport {
 			r.Overflow = f.Error
 		}

@@ -75,6 +75,7 @@ func (w *rowWriter) fact(f *Fact) {
 	pointer(w, "parent", f.Parent)
 	w.flag("parallel", f.Parallel)
 	w.flag("as_report", f.AsReport)
+	w.flag("in_turn", f.InTurn)
 	pointer(w, "stage", f.Stage)
 	w.buf.WriteByte('}')
 }

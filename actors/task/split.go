@@ -36,10 +36,29 @@ func (s *Split) validate(field string) error {
 }
 
 // Of returns the parts of text, the same ones each time. Lines end with LF in them.
-func (s *Split) Of(text string) ([]string, error) { return s.upTo(text, PartsMax) }
+func (s *Split) Of(text string) ([]string, error) { return textsOfParts(s.upTo(text, PartsMax)) }
 
-// upTo is Of with a limit for the number of parts.
-func (s *Split) upTo(text string, limit int) ([]string, error) {
+// dataPart is a part of the data. It shares its memory with the other parts, which may overlap.
+type dataPart struct {
+	head  string
+	units []string
+}
+
+func (p dataPart) text() string { return p.head + strings.Join(p.units, "") }
+
+func (p dataPart) blank() bool {
+	return !slices.ContainsFunc(p.units, func(unit string) bool { return strings.TrimSpace(unit) != "" })
+}
+
+func textsOfParts(parts []dataPart, err error) (texts []string, _ error) {
+	for _, p := range parts {
+		texts = append(texts, p.text())
+	}
+	return texts, err
+}
+
+// upTo splits text into at most limit parts.
+func (s *Split) upTo(text string, limit int) ([]dataPart, error) {
 	switch s.By {
 	case "bytes":
 		return s.bytes(text, limit)
@@ -51,7 +70,7 @@ func (s *Split) upTo(text string, limit int) ([]string, error) {
 		return s.join(head, rows, limit)
 	}
 	parts, err := s.join("", textio.SplitLines(text), limit)
-	return slices.DeleteFunc(parts, func(p string) bool { return strings.TrimSpace(p) == "" }), err // of blank lines there is nothing to ask
+	return slices.DeleteFunc(parts, dataPart.blank), err
 }
 
 // rowsOf reads the rows of a table as they are written.
@@ -72,15 +91,15 @@ func rowsOf(text string) (head string, rows []string, err error) {
 }
 
 // join makes parts of lines or rows.
-func (s *Split) join(head string, units []string, limit int) (parts []string, err error) {
-	size := 0
+func (s *Split) join(head string, units []string, limit int) (parts []dataPart, err error) {
+	total := 0
 	for from := 0; from < len(units); from += s.Size - s.Overlap {
 		to := min(from+s.Size, len(units))
-		if parts = append(parts, head+strings.Join(units[from:to], "")); len(parts) > limit {
+		if parts = append(parts, dataPart{head, units[from:to]}); len(parts) > limit {
 			return nil, tooManyParts(limit)
 		}
-		if size += len(parts[len(parts)-1]); size > partsBytesMax {
-			return nil, errPartsTooLarge
+		if total += to - from; total > unitsMax {
+			return nil, errTooManyUnits
 		}
 		if to == len(units) {
 			break
@@ -90,8 +109,8 @@ func (s *Split) join(head string, units []string, limit int) (parts []string, er
 }
 
 // bytes cuts between runes: a part may have up to three bytes less than Size, an overlap up to three more.
-func (s *Split) bytes(text string, limit int) ([]string, error) {
-	var parts []string
+func (s *Split) bytes(text string, limit int) ([]dataPart, error) {
+	var parts []dataPart
 	for from := 0; ; {
 		to := runeStart(text, min(from+s.Size, len(text)))
 		if to <= from && from < len(text) { // one rune is longer than Size
@@ -99,7 +118,7 @@ func (s *Split) bytes(text string, limit int) ([]string, error) {
 			to = from + n
 		}
 		if to > from {
-			parts = append(parts, text[from:to])
+			parts = append(parts, dataPart{units: []string{text[from:to]}})
 		}
 		switch next := runeStart(text, to-s.Overlap); {
 		case len(parts) > limit:
@@ -127,8 +146,8 @@ func tooManyParts(limit int) error {
 		WithRemedy("increase split.size, or split the data into several tasks")
 }
 
-// partsBytesMax bounds all parts of lines or rows together. They repeat the header and the overlap.
-const partsBytesMax = 512 << 20
+// unitsMax bounds the lines or rows of all parts together, including those that overlap.
+const unitsMax = 1 << 28
 
-var errPartsTooLarge = fault.New(fault.TooLarge, "task.split", "map.split", "creates parts of more than %d bytes in total", partsBytesMax).
+var errTooManyUnits = fault.New(fault.TooLarge, "task.split", "map.split", "creates parts with more than %d lines in total", unitsMax).
 	WithRemedy("reduce split.overlap, or split the data into several tasks")

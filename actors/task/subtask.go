@@ -104,7 +104,7 @@ func (r *Record) progress(s Stage) {
 		stages = append(slices.DeleteFunc(stages, func(o Stage) bool { return o.First >= s.First }), s)
 	}
 	r.Stages, r.SubtaskCount = stages, max(r.SubtaskCount, s.First+s.Count)
-	r.Tries, r.Crashes, r.Refusals = 1, 0, 0 // As after a step, earlier failures no longer count.
+	r.Tries, r.Crashes, r.Refusals, r.Bounded = 1, 0, 0, 0 // As after a step, earlier failures no longer count.
 }
 
 // Describe says in words how far a stage of the task is.

@@ -114,9 +114,14 @@ func (s *Spec) validateDataTools() error {
 
 // MayReadURL refuses a file URL for every tenant except the operator's. field names the URL.
 func MayReadURL(url, field, tenantName string) error {
-	if scheme, _, _ := strings.Cut(url, ":"); tenantName == tenant.Default || !strings.EqualFold(scheme, "file") {
+	if tenantName == tenant.Default || !isFileURL(url) {
 		return nil
 	}
 	return fault.New(fault.Refused, "task.validate", field, "is a file on the node, which only the operator can use").
 		WithRemedy("use an http(s) URL")
+}
+
+func isFileURL(url string) bool {
+	scheme, _, _ := strings.Cut(url, ":")
+	return strings.EqualFold(scheme, "file")
 }

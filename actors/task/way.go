@@ -80,7 +80,7 @@ func alike(a, b []string) bool {
 func (s *Split) before(text string) ([]string, error) {
 	switch s.By {
 	case "bytes":
-		return s.bytes(text, PartsMax)
+		return textsOfParts(s.bytes(text, PartsMax))
 	case "rows":
 		ends, err := rowEnds(text)
 		if err != nil || len(ends) == 0 {
@@ -94,9 +94,9 @@ func (s *Split) before(text string) ([]string, error) {
 		if !strings.HasSuffix(head, "\n") {
 			head += "\n"
 		}
-		return s.join(head, rows, PartsMax)
+		return textsOfParts(s.join(head, rows, PartsMax))
 	}
-	return s.join("", slices.Collect(strings.Lines(text)), PartsMax)
+	return textsOfParts(s.join("", slices.Collect(strings.Lines(text)), PartsMax))
 }
 
 // rowEnds finds where the rows of CSV or TSV end: a quoted field may have newlines in it.

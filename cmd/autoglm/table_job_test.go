@@ -129,7 +129,7 @@ func TestChainedColumnsAskEachQuestionOnce(t *testing.T) {
 	require.LessOrEqual(t, 1000*changed, 11*first)
 }
 
-// threeNodes starts the nodes a, b and c as processes, and waits until each shard has three replicas.
+// threeNodes starts the nodes a, b and c, and waits until each shard has three replicas.
 func threeNodes(t *testing.T, dir string, args ...string) []*deployed {
 	keys := filepath.Join(dir, "pki")
 	require.NoError(t, exec.Command(built(t, "autoglm"), "init", "--dir", keys, "--nodes", "a,b,c").Run())

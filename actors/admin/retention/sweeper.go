@@ -172,12 +172,12 @@ func (s *Sweeper) tasks(ctx context.Context, p place, marks []Mark, floors map[p
 			floors[p] = floor
 			return err
 		}
-		verdicts, err := s.ask(ctx, "task", keys, func(ctx context.Context, key []byte) error {
+		verdicts, err := s.ask(ctx, "task", keys, func(_ context.Context, key []byte) error {
 			id, ended, ok := candidate(key)
 			if !ok {
 				return errSkipped
 			}
-			return taskactor.Delete(ctx, s.Router, id, task.Forget{Ended: ended})
+			return taskactor.Delete(ctx, timedAsker{s.Router}, id, task.Forget{Ended: ended})
 		})
 		for i, v := range verdicts {
 			if v != gone && floor == nil {
@@ -190,6 +190,16 @@ func (s *Sweeper) tasks(ctx context.Context, p place, marks []Mark, floors map[p
 		}
 		from = after(keys[len(keys)-1])
 	}
+}
+
+// timedAsker limits each message instead of the whole deletion, which takes long for a task with
+// many subtasks.
+type timedAsker struct{ taskactor.Asker }
+
+func (t timedAsker) Ask(ctx context.Context, key persistence.Key, msg any) (any, error) {
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	return t.Asker.Ask(ctx, key, msg)
 }
 
 // errSkipped is for what is nobody's to delete here; it is not counted.

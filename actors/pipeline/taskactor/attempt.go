@@ -37,6 +37,11 @@ func (t *Task) lost(c *context, m *task.Lost, crashed bool) {
 			Reason: "its data is too large for a prompt: a report about the table answers it instead", Keeps: true})
 		return
 	}
+	if r.MayAskInTurn(m.Err) && len(c.Owner().Router().Alive()) > 1 {
+		c.Commit(task.Fact{Event: task.Returned, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err), InTurn: true,
+			Reason: "node " + nodeOf(&r) + " cannot read its file: the node of its model asks one part after the other", Keeps: true})
+		return
+	}
 	if free, bounded := costsNoTry(&r, m.Err); free {
 		wait, reason := t.policy().refused(&r, m)
 		c.Commit(task.Fact{Event: task.AttemptFailed, At: now, Attempt: r.Attempt, Error: task.FailureOf(c.ID(), m.Err), Until: now.Add(wait.Truncate(time.Microsecond)), Free: true, Bounded: bounded, Reason: reason})

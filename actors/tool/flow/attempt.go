@@ -17,7 +17,6 @@ const (
 	resultsMax    = 64 << 20  // bytes of the results of one stage
 	progressEvery = time.Second
 	progressSteps = 100 // A stage journals its progress about so many times at most.
-	retryAfter    = 250 * time.Millisecond
 	cancelWithin  = 10 * time.Second
 )
 
@@ -104,7 +103,7 @@ func (r *stageRun) run(ctx context.Context) error {
 				err, reported = r.report(ctx), r.progress.Ended
 			}
 		case <-ctx.Done():
-			return tool.Fault(fault.Unavailable, "", "the attempt was stopped: %w", context.Cause(ctx))
+			return errStopped(ctx)
 		}
 	}
 	return cmp.Or(err, r.report(ctx)) // The task also counts the tokens of a stage that failed.
@@ -126,10 +125,8 @@ func (r *stageRun) start(ctx context.Context, waiters *sync.WaitGroup, i int) er
 	}
 	r.open[i] = true
 	waiters.Go(func() {
-		end := subtaskEnd{index: i, err: persist(ctx, func() error { return r.tasks.SubmitSubtask(ctx, m) })}
-		if end.err == nil {
-			end.record, end.err = r.tasks.Ended(ctx, m.Spec.ID)
-		}
+		end := subtaskEnd{index: i}
+		end.record, end.err = r.runner.waiter.run(ctx, r.tasks, m)
 		select {
 		case r.ended <- end:
 		case <-ctx.Done():
@@ -225,19 +222,4 @@ func (r *stageRun) cancelOpen(ctx context.Context) {
 		wg.Go(func() { _, _ = r.tasks.Cancel(ctx, r.ids.ID(r.progress.First+i), "its parent does not need it") })
 	}
 	wg.Wait()
-}
-
-// persist repeats a call while it fails with a retryable error, as during a failover.
-func persist(ctx context.Context, call func() error) error {
-	for {
-		err := call()
-		if !fault.KindOf(err).Retryable() {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryAfter):
-		}
-	}
 }

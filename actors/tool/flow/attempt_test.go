@@ -179,3 +179,21 @@ func TestAFlowIsPostponedWithoutLosingATry(t *testing.T) {
 		})
 	}
 }
+
+func TestSubtasksThatHangDoNotKeepAllWatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		runner, tasks := newRunner()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		for i := range 2 * watchesMax {
+			go func() {
+				_, _ = runner.waiter.run(ctx, tasks, &task.Submit{Spec: &task.Spec{ID: fmt.Sprint(i), Prompt: "hang"}})
+			}()
+		}
+		synctest.Wait()
+		require.Len(t, runner.waiter.watches, watchesMax)
+		res, err := runner.Do(ctx, request("a,b"))
+		require.NoError(t, err)
+		require.Equal(t, "a,b", res.Text)
+	})
+}

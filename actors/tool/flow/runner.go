@@ -2,6 +2,7 @@ package flow
 
 import (
 	"context"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -38,8 +39,9 @@ type Tasks interface {
 
 // Runner is the tool.Runner of all flows.
 type Runner struct {
-	host *tool.Host
-	now  func() time.Time
+	host   *tool.Host
+	now    func() time.Time
+	waiter *waiter
 
 	mu      sync.Mutex
 	running int
@@ -55,7 +57,7 @@ type activity struct {
 
 // NewRunner returns the runner of a node.
 func NewRunner(h *tool.Host) *Runner {
-	return &Runner{host: h, now: time.Now, models: map[string]*activity{}}
+	return &Runner{host: h, now: time.Now, waiter: newWaiter(), models: map[string]*activity{}}
 }
 
 // Models implements tool.Runner.
@@ -96,7 +98,7 @@ func (r *Runner) Do(ctx context.Context, q *engine.Request) (*engine.Response, e
 
 // postponed returns an error after which the task waits for a while, at no cost of a try.
 func postponed(reason string) error {
-	return &task.Refusing{Err: tool.Fault(fault.Unavailable, "", "%s", reason), Always: true}
+	return &task.Refusing{Err: tool.Fault(fault.Unavailable, "", "%s", reason), Always: true, Most: math.MaxInt32}
 }
 
 func (r *Runner) enter(c *task.FlowCall) bool {
