@@ -19,7 +19,7 @@ const (
 type anchor struct {
 	text string
 	kind pieceKind
-	cue  sense // levelCue, deltaCue or baseCue
+	cue  sense // levelCue, deltaCue, baseCue, or rowSense for a number of rows
 }
 
 // reading is what a sentence says, reduced to what a rewording must keep.
@@ -42,7 +42,7 @@ func reword(statement text, l language, sentence string) (text, bool) {
 		return nil, false
 	}
 	for s := rise; s <= yearSense; s++ {
-		if got.senses[s] && !want.senses[s] || want.senses[s] && !got.senses[s] && s < revenueSense {
+		if got.senses[s] && !want.senses[s] || want.senses[s] && !got.senses[s] && s < totalSense {
 			return nil, false
 		}
 	}
@@ -68,7 +68,7 @@ func (r *reading) roles() []anchor {
 // read splits a sentence into the pieces of a statement and the words of a language.
 func read(sentence string, statement text, l language) (r reading, ok bool) {
 	r.terms, r.senses = map[string]bool{}, map[sense]bool{}
-	cue, afterNumber := levelCue, false
+	cue, previous, afterNumber := levelCue, neutral, false
 	for rest := sentence; rest != ""; {
 		p, size := pieceAt(rest, statement)
 		word, s := wordAt(rest, l)
@@ -84,6 +84,9 @@ func read(sentence string, statement text, l language) (r reading, ok bool) {
 		case s != 0:
 			p, size = plain(word)[0], len(word)
 			r.senses[s] = true
+			if pair := min(previous, s); (pair == rise || pair == fall) && max(previous, s) == highest {
+				r.senses[extremeChange] = true
+			}
 			cue, afterNumber = r.cueAfter(cue, s, afterNumber), false
 		case strings.ContainsRune(punctuation, first) && !startsWithDigit(rest[firstSize:], first):
 			p, size = plain(rest[:firstSize])[0], firstSize
@@ -92,6 +95,9 @@ func read(sentence string, statement text, l language) (r reading, ok bool) {
 			}
 		default:
 			return r, false
+		}
+		if first != ' ' {
+			previous = s
 		}
 		r.text, rest = append(r.text, p), rest[size:]
 	}
@@ -103,6 +109,8 @@ func (r *reading) cueAfter(cue, word sense, afterNumber bool) sense {
 	switch {
 	case (word == rise || word == fall) && afterNumber: // as in "an 11.5% increase"
 		r.anchors[len(r.anchors)-1].cue = deltaCue
+	case word == rowSense && afterNumber:
+		r.anchors[len(r.anchors)-1].cue = rowSense
 	case word == rise || word == fall:
 		return deltaCue
 	case word == levelCue && cue == baseCue: // as in "compared to"

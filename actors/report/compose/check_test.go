@@ -14,6 +14,9 @@ func TestReword(t *testing.T) {
 	}
 	top := english.say("The {0} with the highest revenue was {1}, at {2}, a share of {3}.", "",
 		english.term("country"), pieceOf(namePiece, "USA"), value, percent)
+	mover := english.say("The {3} with the largest increase in revenue was {0}, up {1} from {2}.", "",
+		pieceOf(namePiece, "USA"), value, english.period(q3), english.term("country"))
+	total := english.say("Revenue totalled {0} across {1} rows.", "", value, pieceOf(numberPiece, "8"))
 	for _, c := range []struct {
 		statement      text
 		language       language
@@ -58,6 +61,10 @@ func TestReword(t *testing.T) {
 			"The country with the highest revenue growth was USA, at 125.86, a share of 11.5%.",
 			"The country with the highest revenue this year was USA, at 125.86, a share of 11.5%.",
 		}},
+		{mover, english, []string{"USA was the country with the biggest gain in sales, up 125.86 from Q3 2025."},
+			[]string{"The country with the largest revenue was USA, up 125.86 from Q3 2025."}},
+		{total, english, []string{"Total revenue was 125.86 in 8 rows."},
+			[]string{"Revenue totalled 8 across 125.86 rows.", "The data had 125.86 rows with a revenue of 8."}},
 		{trend(chinese), chinese, []string{
 			"2025年第4季度的销售额达到125.86，比2025年第3季度上升了11.5%",
 		}, []string{

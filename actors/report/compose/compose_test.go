@@ -75,6 +75,22 @@ func TestReportsOnSales(t *testing.T) {
 	assertBounded(t, h)
 }
 
+// A finding with a word outside the vocabulary could never be reworded.
+func TestEachFindingPassesTheCheck(t *testing.T) {
+	h := newHarness(t, map[string]string{"sales.csv": sales})
+	for _, l := range []string{"en", "zh"} {
+		for _, measure := range []string{"unit_price * quantity", "avg(quantity)", "count"} {
+			spec := specOf("Quarterly sales", task.Report{Language: l, Measure: measure}, "sales.csv")
+			h.model = faithful
+			h.mustRun(spec)
+			for _, m := range findingLine.FindAllStringSubmatch(h.questions[len(h.questions)-1].Messages[0].Content, -1) {
+				h.model = answers(fmt.Sprintf(`{"summary":[{"sentence":%q}]}`, m[2]))
+				assert.Empty(t, h.mustRun(spec).Warning, m[2])
+			}
+		}
+	}
+}
+
 func TestShapesOfTables(t *testing.T) {
 	for name, c := range map[string]struct {
 		files      []string

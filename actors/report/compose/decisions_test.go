@@ -24,6 +24,7 @@ func TestFocusOfARequest(t *testing.T) {
 	dates := timeline{first: dateOf(2021, 1, 1), last: dateOf(2025, 8, 20)}
 	for r, want := range map[request]string{
 		"Quarterly sales": "", "请生成季度分析报告": "", "上一季度的销售": "", "What may explain the top 2000?": "", "orders above $2000": "",
+		"上一月的销售": "", "11月": "Nov 2024", "十二月": "Dec 2024",
 		"Sales before 2024": "", "Sales in 2024": "2024", "Compare 2023, 2024": "2023 to 2024", "Sales since 2023": "2023 to 2025",
 		"Q3 report": "Q3 2025", "Q4 report": "Q4 2024", "the third quarter of 2023": "Q3 2023", "2024Q2": "Q2 2024",
 		"Q4 2023 against Q1 2024": "Q4 2023 to Q1 2024", "2024年第三季度报告": "Q3 2024", "2024年上半年": "Q1 2024 to Q2 2024",

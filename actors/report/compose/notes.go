@@ -202,6 +202,10 @@ func (v view) noteReading(w *writer, table *sqltool.TableInfo) {
 			t = v.say("Rows of totals{0} are left out, so that nothing is counted twice.", "已排除汇总行{0}，以免重复计算。", examples)
 		case typed.NoteRepeatedHeaders:
 			t = v.say("Rows that repeat the header are left out.", "已排除重复的表头行。")
+		case typed.NoteFooters:
+			t = v.say("Remarks below the table{0} are left out.", "已排除表格下方的备注{0}。", examples)
+		case typed.NoteSerialDates:
+			t = v.say("Numbers in {0}{1} are read as dates of Excel.", "{0}列中的数字{1}已按Excel日期读取。", name, examples)
 		case typed.NoteDuplicates:
 			continue
 		default:

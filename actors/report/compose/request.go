@@ -110,7 +110,7 @@ var (
 		`(?:^|[^这上下每前近去同])([1-4一二三四])季度`)
 	monthPattern = regexp.MustCompile(`\b(january|february|march|april|june|july|august|september|october|november|december)\b|` +
 		`\b(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec) \d{4}|\b(?:in|for|of) (may)\b|` +
-		`(1[0-2]|0?[1-9]|十[一二]?|[一二三四五六七八九])月|\d{4}-(\d\d)\b`)
+		`(?:^|[^这上下每前近同十\d])(1[0-2]|0?[1-9]|十[一二]?|[一二三四五六七八九])月|\d{4}-(\d\d)\b`)
 	ordinals = [...]string{1: "一 first 1st jan january", "二 second 2nd feb february", "三 third 3rd mar march", "四 fourth 4th apr april",
 		"五 may", "六 jun june", "七 jul july", "八 aug august", "九 sep september", "十 oct october", "十一 nov november", "十二 dec december"}
 )

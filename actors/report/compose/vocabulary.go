@@ -25,12 +25,13 @@ const (
 	extent
 	different
 	themeSense
-
-	// A rewording may omit these senses, but must not add one.
 	revenueSense
 	amountSense
-	totalSense
 	rowSense
+	extremeChange // A superlative stands next to a direction, as in "largest increase".
+
+	// A rewording may omit these senses, but must not add one.
+	totalSense
 	eachSense
 	daySense
 	weekSense
@@ -74,12 +75,12 @@ var vocabularies = map[language]vocabulary{
 		monthSense: "month monthly", quarterSense: "quarter quarterly", yearSense: "year annual yearly",
 	}),
 	chinese: newVocabulary("Chinese", map[sense]string{
-		neutral:  "的 在 是 了 中 其中 其 有 共有 共 相比 数据 实现 录得 期间 方面 来看 个数 条",
+		neutral:  "的 在 是 了 中 其中 其 有 共有 共 相比 数据 实现 录得 期间 方面 来看 个数",
 		levelCue: "为 至 到 达 达到", baseCue: "较 比 与 相较 相较于 对比",
 		rise: "增长 增加 上升 上涨 提高 提升 增幅 涨幅", fall: "下降 减少 下滑 下跌 降低 回落 降幅 跌幅", steady: "持平",
 		highest: "最高 最多 最大 最大值 居首 领先 最常见", lowest: "最低 最少 最小 最小值", tie: "并列", mean: "平均 均值", share: "占 占比 份额",
 		extent: "范围", different: "不同", themeSense: "主题", revenueSense: "销售额 销售收入 营收", amountSense: "金额",
-		totalSense: "合计 总计 共计 总 累计", rowSense: "记录 记录数", eachSense: "每", daySense: "日", weekSense: "周 当周",
+		totalSense: "合计 总计 共计 总 累计", rowSense: "条 记录 记录数", eachSense: "每", daySense: "日", weekSense: "周 当周",
 		monthSense: "月份", quarterSense: "季度", yearSense: "年份 全年",
 	}),
 	"de": newVocabulary("German", map[sense]string{
