@@ -3,8 +3,8 @@
 
     report.py AUTOGLM MODEL CSV
 
-The node has its default settings. The table is served over HTTP, and the script waits for the
-callback. It compares the revenue of each quarter with its own sums, then runs check_report.py.
+The node has its default settings, but may read the table from loopback. The script waits for the
+callback, compares the revenue of each quarter with its own sums, and runs check_report.py.
 """
 import collections
 import contextlib
@@ -12,6 +12,7 @@ import csv
 import decimal
 import http.server
 import json
+import os
 import pathlib
 import queue
 import re
@@ -63,7 +64,8 @@ def node(binary: str, model: str) -> Iterator[str]:
         address = f"127.0.0.1:{free.getsockname()[1]}"
     hello = [binary, "submit", "--server", f"http://{address}", "--prompt", "Hello", "--max-tokens", "1", "--wait"]
     with tempfile.TemporaryDirectory() as folder:
-        with subprocess.Popen([binary, "serve", "--model", model, "--http", address, "--data-dir", folder]) as process:
+        command = [binary, "serve", "--model", model, "--http", address, "--data-dir", folder]
+        with subprocess.Popen(command, env={**os.environ, "AUTOGLM_SOURCE_ALLOWED_NETS": "127.0.0.1/32"}) as process:
             try:
                 while subprocess.run(hello, capture_output=True).returncode:  # The model is loaded after this.
                     if process.poll() is not None:
