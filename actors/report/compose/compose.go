@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/open-autoglm/autoglm/actors/report"
 	"github.com/open-autoglm/autoglm/actors/report/render"
@@ -111,8 +112,11 @@ func isTable(t *sqltool.TableInfo) bool {
 func (j *job) writeTitle() {
 	a := j.analyses[0]
 	subject := j.measure(a.measure)
-	if a.measure.aggregate == count || len(j.analyses) > 1 {
-		subject = pieceOf(termPiece, clip(strings.TrimSuffix(a.files()[0], path.Ext(a.files()[0])), nameMax))
+	if a.measure.aggregate == count {
+		subject = j.say("records", "记录")
+		if stem := strings.TrimSuffix(a.tables[0].File, path.Ext(a.tables[0].File)); strings.ContainsFunc(stem, unicode.IsLetter) {
+			subject = j.term(stem)
+		}
 	}
 	if a.measure.addsUp() && j.request.has(aboutSales) && (a.measure.isRevenue || revenueWords.in(a.measure.rowSQL())) {
 		subject = j.say("sales", "销售")
@@ -126,7 +130,7 @@ func (j *job) writeTitle() {
 	}
 	j.doc.Title = cmp.Or(j.options.Title, title.title())
 	if value := j.options.Value; value != nil {
-		shown := cmp.Or(clip(*value, nameMax), j.pick("(empty)", "（空）"))
+		shown := cmp.Or(clip(*value, nameMax), j.emptyLabel())
 		j.doc.Title += j.pick(" – ", "——") + shown
 		j.assume(j.say("Only the rows in which {0} is {1} are used.", "仅使用{0}为{1}的记录。", quoted(a.by.Name), quoted(shown)))
 	}

@@ -52,7 +52,7 @@ func TestReportsOnSales(t *testing.T) {
 	}{
 		{"Quarterly sales analysis", task.Report{}, []string{
 			"Quarterly report: sales", "Revenue totalled 640.00 across 8 rows.", "Revenue is the sum of “unit_price” × “quantity”.",
-			"In Q4 2025, revenue came to 180.00, up 50.0% from Q3 2025.", "In Q4 2025, revenue rose by 100.0% from Q4 2024.",
+			"In Q4 2025, revenue came to 180.00, up 50.0% from Q3 2025.", "Revenue in Q4 2025 rose by 100.0% from Q4 2024.",
 			"Q3 2025 | 120.00 | -30.00 | -20.0% | – | 2", "The region with the highest revenue was North, at 360.00, a share of 56.3%.",
 			"the region with the largest decrease in revenue was South, down 50.00 from Q3 2025."}},
 		{"请根据提供的销售数据生成季度分析报告", task.Report{}, []string{
@@ -102,6 +102,7 @@ func TestShapesOfTables(t *testing.T) {
 			want: []string{"The data has 3 rows.", "open | 2 | 66.7%"}},
 		"scores": {files: []string{"year,class,score\n2023,A,60\n2023,B,70\n2024,A,80\n2024,B,80\n"},
 			want: []string{"In 2024, the average score was 80.00, up 15.00 from 2023."}, lack: []string{"totalled", "share"}},
+		"money before counts": {files: []string{"team,salary,hours\nA,$10,1\nB,$30,7\n"}, want: []string{"The average salary was $20.00."}},
 		"year and month": {files: []string{"year,month,visits\n2024,11,10\n2024,12,20\n2025,1,15\n"},
 			want: []string{"In Jan 2025, visits came to 15, down 25.0% from Dec 2024."}, lack: []string{"incomplete"}},
 		"negative values": {files: []string{"month,unit,profit\n2025-01,A,-10\n2025-02,A,5\n2025-02,B,20\n2025-02,B,20\n2025-04,B,\n"},

@@ -152,10 +152,12 @@ func (w *writer) number(c cell, f format) text {
 	return w.cited(c, numberPiece, f.write(c.number()))
 }
 
+func (l language) emptyLabel() string { return l.pick("(not specified)", "（未填写）") }
+
 // label returns the content of a cell for a table or a chart.
 func (w *writer) label(c cell) string {
 	if c.value() == nil {
-		return w.pick("(empty)", "（空）")
+		return w.emptyLabel()
 	}
 	return clip(c.text(), nameMax)
 }

@@ -65,7 +65,9 @@ func guessMeasure(d *dataset, r request) measure {
 	case price != nil && pieces != nil:
 		m = measure{aggregate: sum, factors: []*column{price, pieces}}
 	default:
-		c := cmp.Or(usable(func(c *column) bool { return c.role == amountRole }),
+		isMoney := func(c *column) bool { return c.role == levelRole && c.Unit != "" && c.Unit != percentFormat.unit }
+		c := cmp.Or(usable(func(c *column) bool { return c.role == amountRole }), usable(isMoney),
+
 			usable(func(c *column) bool { return c.role == quantity }),
 			usable(func(c *column) bool { return c.role != otherNumber && !wordList("age 年龄").in(c.Name) }), usable((*column).isMeasure))
 		if c == nil {

@@ -204,6 +204,8 @@ func (v view) noteReading(w *writer, table *sqltool.TableInfo) {
 			t = v.say("Rows that repeat the header are left out.", "已排除重复的表头行。")
 		case typed.NoteFooters:
 			t = v.say("Remarks below the table{0} are left out.", "已排除表格下方的备注{0}。", examples)
+		case typed.NoteUnits:
+			t = v.say("The row of units below the header is left out.", "已排除表头下方的单位行。")
 		case typed.NoteSerialDates:
 			t = v.say("Numbers in {0}{1} are read as dates of Excel.", "{0}列中的数字{1}已按Excel日期读取。", name, examples)
 		case typed.NoteDuplicates:

@@ -123,7 +123,7 @@ func (r ranking) describe(w *writer, top int) text {
 		body = r.sentences(body, r.extreme(w, last, last-1, r.say("lowest", "最低"), lowest))
 	}
 	if share := r.at(top-1, "running_percent"); share.isNumber() && top < int(total.number()) {
-		body = r.sentences(body, r.say("The first {0} of {1} account for {2} of the total.", "{1}项中的前{0}项合计占{2}。",
+		body = r.sentences(body, r.say("The top {0} of {1} account for {2} of the total.", "{1}项中的前{0}项合计占{2}。",
 			w.number(r.at(top-1, "position"), countFormat), w.number(total, countFormat), w.number(share, percentFormat)))
 	} else if len(r.Rows) < int(total.number()) {
 		body = r.sentences(body, r.say("The table shows a part of the {0} values.", "下表仅列出{0}项中的一部分。", w.number(total, countFormat)))

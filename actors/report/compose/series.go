@@ -107,14 +107,16 @@ func (s series) write(w *writer, heading text) {
 	}
 }
 
-func (s series) table(w *writer, rows []int) *report.Table {
-	label := func(row int) string {
-		p := s.periodOf(row)
-		if s.timeline.incomplete(p) {
-			return s.periodLabel(p) + s.pick(" (partial)", "（不完整）")
-		}
-		return s.periodLabel(p)
+// markedLabel names a period, and says if it is incomplete.
+func (s series) markedLabel(p period) string {
+	if s.timeline.incomplete(p) {
+		return s.periodLabel(p) + s.pick(" (partial)", "（不完整）")
 	}
+	return s.periodLabel(p)
+}
+
+func (s series) table(w *writer, rows []int) *report.Table {
+	label := func(row int) string { return s.markedLabel(s.periodOf(row)) }
 	change, yearChange := s.say("change", "环比"), s.say("year on year", "同比")
 	if s.unit == year {
 		change = s.say("change", "同比")
@@ -179,12 +181,12 @@ func (s series) latest(w *writer) text {
 		body = s.sentences(body, s.state(w, first, s.valueSentence(w, row)))
 	}
 	if change := s.change(w, row, "year_change", units[s.unit].perYear, asVerb); change != nil {
-		sentence := s.say("{0}, {1} {2}.", "{0}{1}{2}。", s.during(s.periodOf(row)), s.subject(), change)
+		sentence := s.say("{1} {0} {2}.", "{0}{1}{2}。", s.during(s.periodOf(row)), s.subject(), change)
 		body = s.sentences(body, s.state(w, second, sentence))
 	}
 	if p = s.periodOf(row); s.primary && s.isMain() && len(s.prefix) == 0 && len(s.Rows) > 1 {
 		if s.analysis.focus != (focus{p, p}) {
-			w.figure(s.say("{0}, {1}", "{1}{0}", s.what(), s.period(p)), w.number(s.at(row, "value"), s.measure.format()))
+			w.figure(s.say("{0}, {1}", "{1}{0}", s.what(), plain(s.markedLabel(p))), w.number(s.at(row, "value"), s.measure.format()))
 		}
 		if s.canCompare(row, 1) {
 			w.figure(s.say("change from {0}", "较{0}", s.period(p.plus(-1))),

@@ -20,6 +20,7 @@ const (
 	themesMax      = 6
 	keywordsMax    = 4
 	themesTokens   = 260
+	quotedThemes   = 3
 	quotesPerTheme = 2
 	quoteMax       = 300 // characters
 )
@@ -29,7 +30,9 @@ var stopWords = setOf(`a about after again all also am an and any are as at be b
 	doesn doing don each even ever every for from get got had has have having he her here him his how if in into is isn it its just
 	like made make me more most much my need no not now of off on once one only or other our out over please really she should so some
 	still such than that the their them then there these they this those to too two up us use very want was wasn way we were what when
-	where which while who why will with won would yes you your know tell help thanks aber als auch auf das dem den der die ein eine
+	where which while who why will with won would yes you your know tell help thanks
+	first second last next year week day days today time times bought took thing things nobody something
+	aber als auch auf das dem den der die ein eine
 	für hat ich ist mit nicht sehr sich sie und von war avec dans des est les pas pour que très une con del las los muy para por una
 	非常 这个 那个 没有 就是 还是 可以 一个 有点 比较 感觉 但是 而且 什么 已经 真的 特别 希望`)
 
@@ -268,10 +271,10 @@ func (v view) writeThemes(w *writer, heading text, f, examples *fact) {
 	w.doc.Sections[len(w.doc.Sections)-1].Quotes = v.quotes(w, f, examples)
 }
 
-// quotes returns different texts for each theme, in the order of the table.
+// quotes returns different texts for the most frequent themes.
 func (v view) quotes(w *writer, counted, examples *fact) (quotes []report.Quote) {
 	seen := map[string]bool{}
-	for row := range counted.Rows {
+	for row := range min(len(counted.Rows), quotedThemes) {
 		name, found := counted.at(row, "name").text(), 0
 		for i := range examples.Rows {
 			s := examples.at(i, "text").text()

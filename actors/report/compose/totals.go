@@ -94,7 +94,11 @@ func (v view) writeTotals(w *writer, f *fact) {
 		}
 	}
 	if v.measure.aggregate != count {
-		w.figure(v.focusHeading(v.what()), w.number(f.at(0, "value"), form))
+		label := v.what()
+		if v.date != nil && !v.analysis.focus.isSet() {
+			label = v.say("{0}, all periods", "全部期间{0}", label)
+		}
+		w.figure(v.focusHeading(label), w.number(f.at(0, "value"), form))
 	}
 	if len(v.prefix) == 0 || v.measure.aggregate == count {
 		w.figure(v.heading(v.say("rows", "记录数")), w.number(rows, countFormat))
