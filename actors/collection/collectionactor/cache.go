@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -18,23 +19,25 @@ import (
 )
 
 const (
-	cacheMax    = 512 << 20 // estimated bytes of all cached collections; one alone may have more
-	loadsMax    = 4         // collections whose segments a node reads at once
+	cacheMax    = 512 << 20 // estimated bytes of the cached collections, without the largest one
+	loadsMax    = 4         // collections that a node reads or indexes at once
 	transferMax = 8         // segments of one collection that are read or written at once
 	triesMax    = 20        // of a read or a write that meets changes
 )
 
-// view is a state with its content.
+// view is a state with its content. Its user calls Store.release.
 type view struct {
 	State
 	*content
+	entry *cached // nil if the collection does not exist
 }
 
 // content is what one list of segments contains. It is immutable.
 type content struct {
 	infos    []segmentInfo
 	segments []*segment
-	index    func() *index.Index
+	index    func() *index.Index // see Store.indexOf
+	indexed  atomic.Bool
 	files    func() map[string]*collection.File // by source
 }
 
@@ -55,7 +58,7 @@ func newContent(infos []segmentInfo, segments []*segment) *content {
 			for _, g := range segments {
 				for i := range g.parts {
 					if p := &g.parts[i]; p.First == 0 {
-						all[p.File.Source] = &p.File
+						all[p.File.Source] = new(p.File) // The copy does not keep the passages in memory.
 					}
 				}
 			}
@@ -67,7 +70,8 @@ func newContent(infos []segmentInfo, segments []*segment) *content {
 // cached is what a node keeps of one collection.
 type cached struct {
 	id      string
-	bytes   int64               // The cache's mutex guards it.
+	bytes   int64 // The cache's mutex guards bytes and users.
+	users   int
 	writing *semaphore.Weighted // lets the writes of this node take turns, which avoids conflicts
 	loading *semaphore.Weighted // guards the fields below
 
@@ -79,8 +83,9 @@ type cached struct {
 type cache struct {
 	bytesMax int64
 
-	mu      sync.Mutex
-	entries []*cached // The most recently used one is the last.
+	mu       sync.Mutex
+	entries  []*cached     // The most recently used one is the last.
+	released chan struct{} // nil while nobody waits
 }
 
 // memoryOf estimates the bytes of a collection with its index.
@@ -90,25 +95,74 @@ func memoryOf(s State) int64 {
 	return entry + stored + int64(sum.Text+perPassage*sum.Passages)
 }
 
-// use returns the entry of a collection, and evicts others until its bytes fit.
-func (c *cache) use(id string, bytes int64) *cached {
+// use returns the entry of a collection, which is not evicted until the caller calls release. A
+// collection that is not cached waits while those in use have more than twice bytesMax.
+func (c *cache) use(ctx context.Context, id string, bytes int64) (*cached, error) {
+	for {
+		e, released := c.tryUse(id, bytes)
+		if e != nil {
+			return e, nil
+		}
+		select {
+		case <-released:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// tryUse returns an entry, or else a channel that the next release closes.
+func (c *cache) tryUse(id string, bytes int64) (e *cached, released <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var e *cached
-	if at := slices.IndexFunc(c.entries, func(e *cached) bool { return e.id == id }); at >= 0 {
+	var busy int64
+	for _, other := range c.entries {
+		if other.users > 0 {
+			busy += other.bytes
+		}
+	}
+	switch at := slices.IndexFunc(c.entries, func(e *cached) bool { return e.id == id }); {
+	case at >= 0:
 		e = c.entries[at]
 		c.entries = slices.Delete(c.entries, at, at+1)
-	} else {
+	case busy > 2*c.bytesMax:
+		if c.released == nil {
+			c.released = make(chan struct{})
+		}
+		return nil, c.released
+	default:
 		e = &cached{id: id, writing: semaphore.NewWeighted(1), loading: semaphore.NewWeighted(1), segments: map[string]*segment{}}
 	}
-	e.bytes = bytes
-	keep := len(c.entries)
-	for keep > 0 && bytes+c.entries[keep-1].bytes <= c.bytesMax {
-		keep--
-		bytes += c.entries[keep].bytes
+	e.bytes, e.users, c.entries = bytes, e.users+1, append(c.entries, e)
+	c.evict()
+	return e, nil
+}
+
+func (c *cache) release(e *cached) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.users--
+	c.evict()
+	if c.released != nil {
+		close(c.released)
+		c.released = nil
 	}
-	c.entries = append(slices.Delete(c.entries, 0, keep), e)
-	return e
+}
+
+// evict removes the oldest unused entries until all but the largest one fit into bytesMax. So the
+// search of a small collection does not evict a large one. The caller holds mu.
+func (c *cache) evict() {
+	for {
+		var sum, largest int64
+		for _, e := range c.entries {
+			sum, largest = sum+e.bytes, max(largest, e.bytes)
+		}
+		at := slices.IndexFunc(c.entries, func(e *cached) bool { return e.users == 0 })
+		if sum-largest <= c.bytesMax || at < 0 {
+			return
+		}
+		c.entries = slices.Delete(c.entries, at, at+1)
+	}
 }
 
 func (c *cache) drop(id string) {
@@ -126,16 +180,44 @@ func (s *Store) view(ctx context.Context, id string) (*view, error) {
 		}
 		if !state.Exists() {
 			s.cache.drop(id)
-			return &view{state, newContent(nil, nil)}, nil
+			return &view{state, newContent(nil, nil), nil}, nil
 		}
-		c, err := s.fill(ctx, s.cache.use(id, memoryOf(state)), state.Segments)
-		switch {
+		e, err := s.cache.use(ctx, id, memoryOf(state))
+		if err != nil {
+			return nil, err
+		}
+		c, err := s.fill(ctx, e, state.Segments)
+		if err == nil {
+			return &view{state, c, e}, nil
+		}
+		switch s.cache.release(e); {
 		case fault.KindOf(err) != fault.NotFound:
-			return &view{state, c}, err
+			return nil, err
 		case try == triesMax: // Each time, a segment was replaced before it was read.
 			return nil, fault.New(fault.Unavailable, "collection.read", "", "the collection changes faster than this node can read it")
 		}
 	}
+}
+
+// release ends the use of a view.
+func (s *Store) release(v *view) {
+	if v.entry != nil {
+		s.cache.release(v.entry)
+	}
+}
+
+// indexOf returns the index of an existing collection. Building it takes one of the node's loads.
+func (s *Store) indexOf(ctx context.Context, v *view) (*index.Index, error) {
+	if !v.indexed.Load() {
+		for _, turn := range []*semaphore.Weighted{v.entry.loading, s.loads} {
+			if err := turn.Acquire(ctx, 1); err != nil {
+				return nil, err
+			}
+			defer turn.Release(1)
+		}
+		defer v.indexed.Store(true)
+	}
+	return v.index(), nil
 }
 
 // fill reads the segments that an entry lacks. After an error, the entry keeps those that it got.

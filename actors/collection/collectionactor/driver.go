@@ -112,6 +112,7 @@ func (s *Store) embedSegment(ctx context.Context, id, space string) error {
 	if err != nil {
 		return err
 	}
+	s.release(v) // Only one segment is kept while the tasks run.
 	at := slices.IndexFunc(v.Segments, v.incomplete)
 	if at < 0 || v.Embedding.Space != space {
 		return nil

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/open-autoglm/autoglm/actors/collection"
 	"github.com/open-autoglm/autoglm/actors/collection/extract"
 	"github.com/open-autoglm/autoglm/actors/entity/resource"
@@ -56,11 +58,14 @@ func (s *Store) Add(ctx context.Context, name string, uploads []Upload, o AddOpt
 	if err != nil {
 		return nil, err
 	}
+	stored := v.files() // The passages are not needed while the uploads are read.
+	state := v.State
+	s.release(v)
 	outcomes, seen := make([]Outcome, len(uploads)), map[string]bool{}
 	var parts []collection.Part
 	var text, passages int
 	for i, u := range uploads {
-		part, out := s.extract(ctx, v, u, o.Columns, seen)
+		part, out := s.extract(ctx, stored, u, o.Columns, seen)
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
@@ -80,7 +85,7 @@ func (s *Store) Add(ctx context.Context, name string, uploads []Upload, o AddOpt
 	if o.EmbeddingModel != "" {
 		return outcomes, s.ask(ctx, id, choose{Model: o.EmbeddingModel})
 	}
-	s.chooseDefault(ctx, id, v.State)
+	s.chooseDefault(ctx, id, state)
 	return outcomes, nil
 }
 
@@ -110,7 +115,8 @@ func (s *Store) mayAdd(ctx context.Context, name string, o AddOptions) (*view, e
 }
 
 // extract reads a file unless the collection has it. seen has the names of the request so far.
-func (s *Store) extract(ctx context.Context, v *view, u Upload, c collection.Columns, seen map[string]bool) (collection.Part, Outcome) {
+func (s *Store) extract(ctx context.Context, stored map[string]*collection.File, u Upload, c collection.Columns,
+	seen map[string]bool) (collection.Part, Outcome) {
 	sum := sha256.Sum256(u.Data)
 	f := collection.File{Source: u.Source, SHA256: hex.EncodeToString(sum[:]), Bytes: int64(len(u.Data))}
 	if extract.IsTable(u.Source) {
@@ -125,16 +131,19 @@ func (s *Store) extract(ctx context.Context, v *view, u Upload, c collection.Col
 	}
 	seen[u.Source] = true
 	status := Added
-	if old := v.files()[u.Source]; old != nil {
+	if old := stored[u.Source]; old != nil {
 		recognized := slices.ContainsFunc(old.Unread, func(page int) bool { return u.Pages[page] != "" })
 		if status = Replaced; old.SHA256 == f.SHA256 && old.Columns == f.Columns && !recognized {
 			return collection.Part{}, Outcome{*old, Unchanged, nil}
 		}
 	}
-	if err := s.extracts.Acquire(ctx, 1); err != nil {
-		return failed(err)
+	share, _ := s.shares.LoadOrStore(tenant.From(ctx), semaphore.NewWeighted(extractsMax-1))
+	for _, slots := range []*semaphore.Weighted{share.(*semaphore.Weighted), s.extracts} {
+		if err := slots.Acquire(ctx, 1); err != nil {
+			return failed(err)
+		}
+		defer slots.Release(1)
 	}
-	defer s.extracts.Release(1)
 	part, err := extract.Read(ctx, f, u.Data, u.Pages, s.o.Dir)
 	if err != nil {
 		return failed(err)

@@ -50,6 +50,11 @@ func (s *Store) Search(ctx context.Context, name, query string, limit int) (foun
 	if err != nil {
 		return found, err
 	}
+	defer s.release(v)
+	x, err := s.indexOf(ctx, v)
+	if err != nil {
+		return found, err
+	}
 	id := tenant.Own(ctx, name)
 	s.chooseDefault(ctx, id, v.State)
 	sum, _ := v.Counts()
@@ -60,7 +65,7 @@ func (s *Store) Search(ctx context.Context, name, query string, limit int) (foun
 		}
 	}
 	var compared int
-	found.Passages, compared = v.index().Search(query, vector, cmp.Or(limit, collection.LimitDefault))
+	found.Passages, compared = x.Search(query, vector, cmp.Or(limit, collection.LimitDefault))
 	switch {
 	case err != nil:
 		found.Note = "Embeddings were not used: " + tenant.Plain(ctx, fault.Shown(err))

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -24,7 +25,7 @@ import (
 
 const (
 	driversMax  = 1024 // A driver waits for its embedding tasks most of the time.
-	extractsMax = 4    // files that a node reads at once
+	extractsMax = 4    // files that a node reads at once; one tenant leaves one to others
 )
 
 // Options are what a Store needs from its node. All are required.
@@ -57,6 +58,7 @@ type Store struct {
 	cache     cache
 	loads     *semaphore.Weighted
 	extracts  *semaphore.Weighted
+	shares    sync.Map // of extracts: a *semaphore.Weighted for each tenant
 	questions *questions
 }
 
@@ -129,6 +131,7 @@ func (s *Store) Files(ctx context.Context, name, after string, limit int) (page 
 	if err != nil {
 		return nil, false, err
 	}
+	defer s.release(v)
 	for _, source := range slices.Sorted(maps.Keys(v.files())) {
 		if source <= after {
 			continue

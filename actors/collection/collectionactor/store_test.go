@@ -205,6 +205,11 @@ func (r *rig) settle() {
 			require.NoError(c, err)
 			charged += counters[entity.BytesCounter+tenant.Default]
 		}
+		for _, store := range r.stores {
+			store.cache.mu.Lock()
+			assert.False(c, slices.ContainsFunc(store.cache.entries, func(e *cached) bool { return e.users != 0 }), "views are released")
+			store.cache.mu.Unlock()
+		}
 		_, stored := s.Counts()
 		require.Equal(c, stored, charged)
 		r.locked(func() {
@@ -276,6 +281,7 @@ func TestANodeIsLostDuringAWrite(t *testing.T) {
 	r.nodes.Cut(0, true)
 	r.nodes.Move(1)
 	r.finds(1, "apple", "old apple") // Node 1 has never had the index.
+	r.stores[0].cache.drop("c")      // The stopped writer still uses its entry.
 	r.ahead.Add(int64(writeWithin))
 	r.settle()
 
@@ -378,7 +384,7 @@ func TestPlansKeepFilesWhole(t *testing.T) {
 				got[last] += len(part.Chunks)
 			}
 		}
-		v = &view{next, newContent(next.Segments, segments)}
+		v = &view{State: next, content: newContent(next.Segments, segments)}
 		sum, _ := v.Counts()
 		require.Equal(t, want, got)
 		require.Equal(t, len(want), sum.Files)
@@ -396,12 +402,25 @@ func TestAFullCollectionRefusesMore(t *testing.T) {
 	require.Equal(t, fault.TooLarge, fault.KindOf(err))
 }
 
-func TestTheCacheEvictsTheOldest(t *testing.T) {
+func TestTheCacheEvictsTheOldestUnusedEntries(t *testing.T) {
 	c := cache{bytesMax: 10}
-	a, b := c.use("a", 4), c.use("b", 4)
-	require.Same(t, a, c.use("a", 4))
-	d := c.use("d", 4)
-	require.Equal(t, []*cached{a, d}, c.entries)
-	require.NotSame(t, b, c.use("b", 11))
-	require.Len(t, c.entries, 1)
+	use := func(id string, bytes int64) *cached {
+		e, _ := c.tryUse(id, bytes)
+		return e
+	}
+	large := use("large", 15)
+	c.release(large)
+	a := use("a", 6)
+	c.release(a)
+	require.Same(t, large, use("large", 15), "a small collection does not evict a large one")
+	b := use("b", 6)
+	require.Equal(t, []*cached{large, b}, c.entries)
+
+	e, released := c.tryUse("d", 6)
+	require.Nil(t, e, "too many bytes are in use")
+	require.Same(t, b, use("b", 6))
+	c.release(large)
+	<-released
+	d := use("d", 6)
+	require.Equal(t, []*cached{b, d}, c.entries)
 }

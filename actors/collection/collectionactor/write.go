@@ -23,7 +23,12 @@ func (s *Store) change(ctx context.Context, id string, makePlan func(*view) (*pl
 	if err != nil {
 		return err
 	}
-	turn := s.cache.use(id, memoryOf(state)).writing
+	e, err := s.cache.use(ctx, id, memoryOf(state))
+	if err != nil {
+		return err
+	}
+	defer s.cache.release(e)
+	turn := e.writing
 	if err := turn.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -33,6 +38,7 @@ func (s *Store) change(ctx context.Context, id string, makePlan func(*view) (*pl
 		if err != nil {
 			return err
 		}
+		s.release(v) // The entry is in use until this function returns.
 		p, err := makePlan(v)
 		if err != nil || p == nil {
 			return err

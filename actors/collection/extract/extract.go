@@ -8,6 +8,7 @@ import (
 	"io"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/open-autoglm/autoglm/actors/collection"
 	"github.com/open-autoglm/autoglm/actors/format/document"
@@ -20,6 +21,8 @@ const op = "collection.add"
 
 // Limits of workbooks, in bytes.
 const bookPackedMax, bookUnpackedMax = 50e6, 200e6
+
+const tableWithin = 2 * time.Minute // to read one table
 
 // textColumns are the usual names of the column with the text.
 var textColumns = []string{"text", "content", "body"}
@@ -69,13 +72,35 @@ func (r *reader) document(ctx context.Context, data []byte, recognized map[int]s
 	return nil
 }
 
-// memoryFile is a tablefile.File.
-type memoryFile struct{ *bytes.Reader }
+// memoryFile is a tablefile.File. Its reads end with ctx, because a small compressed file can have
+// gigabytes between two rows.
+type memoryFile struct {
+	*bytes.Reader
+	ctx context.Context
+}
+
+func (f memoryFile) Read(b []byte) (int, error) {
+	if f.ctx.Err() != nil {
+		return 0, context.Cause(f.ctx)
+	}
+	return f.Reader.Read(b)
+}
+
+func (f memoryFile) ReadAt(b []byte, at int64) (int, error) {
+	if f.ctx.Err() != nil {
+		return 0, context.Cause(f.ctx)
+	}
+	return f.Reader.ReadAt(b, at)
+}
 
 func (memoryFile) Close() error { return nil }
 
 func (r *reader) table(ctx context.Context, data []byte, dir string) (err error) {
-	name, file := path.Base(r.File.Source), memoryFile{bytes.NewReader(data)}
+	ctx, cancel := context.WithTimeoutCause(ctx, tableWithin, fault.New(fault.TooLarge, op, "",
+		"reading the table takes more than %v, which is the limit", tableWithin).WithRemedy("divide it into several files"))
+	defer cancel()
+	defer func() { err = cmp.Or(context.Cause(ctx), err) }()
+	name, file := path.Base(r.File.Source), memoryFile{bytes.NewReader(data), ctx}
 	o := tablefile.Options{Dir: dir, PackedMax: bookPackedMax, UnpackedMax: bookUnpackedMax}
 	var table *tablefile.Source
 	if tablefile.IsBinary(data[:min(len(data), 16)]) {
