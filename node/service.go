@@ -213,6 +213,7 @@ func (n *Node) openTasks() {
 	o := taskservice.Options{System: n.sys, Shards: n.store.Shards(), Self: n.id, Settings: taskSettings(n.settings()),
 		Now: n.now, Log: n.log, Params: s.paramsKnown, EnginesOf: s.enginesOf, CallbackURL: n.poster.Admit, Marks: n.sinkMarks,
 		Tool: n.admitTool, Report: n.admitReport, Collection: n.admitCollection,
+		Flows: n.flowGate,
 		Batch: func(ctx context.Context, id string) (uint64, error) {
 			b, err := n.batches.Get(ctx, id)
 			return b.Total, err

@@ -33,12 +33,13 @@ type Correction struct {
 
 // correctedCell is the question of a cell with what the corrections make of its answer.
 type correctedCell struct {
-	ask     int
-	prompt  string
-	answer  columns.Answer
-	values  map[int]string // by the position of the column; nil: it is asked again
-	example bool
-	key     string // of its last correction in the request
+	ask      int
+	prompt   string
+	question string // the prompt without the cells of checks
+	answer   columns.Answer
+	values   map[int]string // by the position of the column; nil: it is asked again
+	example  bool
+	key      string // of its last correction in the request
 }
 
 // Correct stores corrections. With start, it starts a run that brings the dependent cells up to
@@ -99,7 +100,8 @@ func (x *answered) correctedCells(corrections []Correction) (cells []*correctedC
 		if err != nil {
 			return nil, withKey(err, key+".row")
 		}
-		if at := slices.IndexFunc(cells, func(o *correctedCell) bool { return o.ask == cell.ask && o.prompt == cell.prompt }); at >= 0 {
+		same := func(o *correctedCell) bool { return o.ask == cell.ask && o.question == cell.question }
+		if at := slices.IndexFunc(cells, same); at >= 0 {
 			cell = cells[at]
 		} else {
 			cells = append(cells, cell)
@@ -164,7 +166,7 @@ func (x *answered) questionOf(number uint64, ask int) (*correctedCell, error) {
 		return nil, fault.New(fault.Invalid, "bulk.correct", "", "is %d, where the cell has no question: %s", number, why).
 			WithRemedy("correct the cells that it depends on")
 	}
-	return &correctedCell{ask: ask, prompt: text, answer: answers[0][ask]}, nil
+	return &correctedCell{ask: ask, prompt: text, question: columns.QuestionOf(text), answer: answers[0][ask]}, nil
 }
 
 // storeCorrections checks all corrections, and then writes them.
@@ -245,7 +247,7 @@ func (c *correctedCell) text(a *columns.Ask) (string, error) {
 	case c.example && !a.TakesExamples():
 		return "", fault.New(fault.Invalid, "bulk.correct", c.key+".example",
 			"is true, but a question with steps or a collection cannot have examples")
-	case c.example && len(c.prompt)+len(text) > exampleMax:
+	case c.example && len(c.question)+len(text) > exampleMax:
 		return "", fault.New(fault.Invalid, "bulk.correct", c.key+".example",
 			"is true, but the question and its answer have more than %d bytes",
 			exampleMax).WithRemedy("choose a shorter row")
@@ -255,13 +257,13 @@ func (c *correctedCell) text(a *columns.Ask) (string, error) {
 
 // changeExamples adds, changes or removes the example of this cell.
 func (c *correctedCell) changeExamples(examples []columns.Example, e *answercache.Entry) []columns.Example {
-	switch at := slices.IndexFunc(examples, func(x columns.Example) bool { return x.Question == c.prompt }); {
-	case at >= 0 && (e == nil || len(c.prompt)+len(e.Text) > exampleMax):
+	switch at := slices.IndexFunc(examples, func(x columns.Example) bool { return x.Question == c.question }); {
+	case at >= 0 && (e == nil || len(c.question)+len(e.Text) > exampleMax):
 		return slices.Delete(examples, at, at+1)
 	case at >= 0:
 		examples[at].Answer = e.Text
 	case e != nil && c.example:
-		examples = append(examples, columns.Example{Question: c.prompt, Answer: e.Text})
+		examples = append(examples, columns.Example{Question: c.question, Answer: e.Text})
 	}
 	return examples[max(0, len(examples)-examplesMax):]
 }

@@ -313,7 +313,7 @@ func (x *dependentFeeder) askOnce(ctx context.Context, ask int, lines []*heldLin
 // supply gives a line an outcome without an engine.
 func (x *dependentFeeder) supply(l *heldLine, a columns.Answer) {
 	if l.cell = nil; l.prompt != "" {
-		l.submit.Spec.Prompt = l.prompt
+		l.submit.Spec.Prompt = columns.QuestionOf(l.prompt)
 	}
 	answer := &task.Answer{Text: a.Text, Warning: a.Warning, FinishReason: task.FinishReused}
 	if a.Sources != "" {

@@ -120,7 +120,7 @@ type KnownAnswer struct {
 func (b *Batches) NewPrompts(ctx context.Context, file string, t *Table, f func(KnownAnswer) error) error {
 	_, err := b.dryPlan(ctx, file, t, func(p *planner) {
 		p.line = func(ask int, prompt string, _ []byte) error {
-			if prompt == "" {
+			if prompt == "" || !p.q.Asks[ask].TakesImports() {
 				return nil
 			}
 			return f(KnownAnswer{Question: ask, Prompt: prompt})
@@ -151,7 +151,7 @@ func (b *Batches) ImportAnswers(ctx context.Context, t *Table, answers []KnownAn
 		}
 		model := cache.model(a.Question)
 		at := slices.IndexFunc(cache.engines.All, func(x Engine) bool { return x.Takes(model) })
-		if at < 0 || strings.TrimSpace(a.Answer) == "" || !q.Asks[a.Question].Fits(a.Answer) {
+		if ask := &q.Asks[a.Question]; at < 0 || strings.TrimSpace(a.Answer) == "" || !ask.Fits(a.Answer) || !ask.TakesImports() {
 			continue
 		}
 		x := cache.engines.All[at]

@@ -174,7 +174,7 @@ func (x *answered) caseOf(r *plannedRow, column columns.Input) score.Case {
 	}
 	if len(ask.Examples) > 0 {
 		prompt, _ := x.q.Prompt(column.Ask, inputs, new(int))
-		c.Example = slices.ContainsFunc(ask.Examples, func(e columns.Example) bool { return e.Question == prompt })
+		c.Example = slices.ContainsFunc(ask.Examples, func(e columns.Example) bool { return e.Question == columns.QuestionOf(prompt) })
 	}
 	return c
 }

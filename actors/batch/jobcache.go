@@ -112,7 +112,7 @@ func (c *jobCache) answerID(ask int, model, prompt string) string {
 
 // correctionID does not depend on the model or its options, so a correction outlives their changes.
 func (c *jobCache) correctionID(ask int, prompt string) string {
-	return c.ID("correction", c.table.Cache, c.names[ask], prompt)
+	return c.ID("correction", c.table.Cache, c.names[ask], columns.QuestionOf(prompt))
 }
 
 // examplesID is the id of the entry that a question has from its first correction on. The text of

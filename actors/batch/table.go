@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
+	"github.com/open-autoglm/autoglm/actors/format/condition"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -45,6 +46,7 @@ type Question struct {
 	Schema   json.RawMessage `json:"schema,omitempty" required:"false" doc:"JSON schema of an object, whose properties are columns, instead of column."`
 
 	When   string     `json:"when,omitempty" required:"false" doc:"Ask only where this is true, like '{topic} = billing|refund and {amount} > 100'."`
+	Checks []string   `json:"checks,omitempty" required:"false" doc:"Conditions that an answer must meet, like '{age} between 0 and 120'."`
 	Model  string     `json:"model,omitempty" required:"false" doc:"Instead of that of the table."`
 	System string     `json:"system,omitempty" required:"false" doc:"Instead of that of the table."`
 	Steps  task.Steps `json:"steps,omitempty" required:"false" doc:"Steps after the question, as in a task. The last answer fills the columns."`
@@ -77,7 +79,12 @@ func (t *Table) needsJob() bool {
 }
 
 // NeedsFlows reports whether the table has a field that nodes before member.LevelFlows do not know.
-func (t *Table) NeedsFlows() bool { return t.Evaluate != nil }
+func (t *Table) NeedsFlows() bool {
+	return t.Evaluate != nil || slices.ContainsFunc(t.Questions, func(q Question) bool {
+		when, _ := condition.Parse(q.When, "when") // Table.questions reports the error.
+		return len(q.Checks) > 0 || when.Extended
+	})
+}
 
 // model returns the model of all questions, or "" if they differ.
 func (t *Table) model() string {
@@ -125,6 +132,7 @@ func (t *Table) questions() (*columns.Questions, error) {
 	for i, x := range t.Questions {
 		a := columns.Ask{Question: x.Question, When: x.When, Model: x.Model, System: x.System, Steps: x.Steps, Parameters: x.Parameters}
 		a.Collection = x.Collection
+		a.Checks = x.Checks
 		ways := 0
 		for _, given := range []bool{x.Column != "", x.Columns != "", len(x.Schema) > 0} {
 			if given {
@@ -167,6 +175,14 @@ func (t *Table) questions() (*columns.Questions, error) {
 	}
 	if err := q.Parse(); err != nil {
 		return q, err
+	}
+	for i := range q.Asks { // Only now do the tasks have their checks.
+		if len(q.Asks[i].Checks) == 0 {
+			continue
+		}
+		if err := q.Spec(i, "x").Validate(); err != nil {
+			return q, q.Named(i, err)
+		}
 	}
 	return q, t.Evaluate.check(t, q)
 }

@@ -195,7 +195,10 @@ func (w *Worker) withinLimit(lease context.Context, r *run, ask func(context.Con
 
 func (w *Worker) check(x *task.Work, a *task.Answer) (err error) {
 	defer crashed(&err)
-	return w.Run.Check(x.Record.FormatOr(), a)
+	if err := w.Run.Check(x.Record.FormatOr(), a); err != nil {
+		return err
+	}
+	return x.Record.CheckConditions(a)
 }
 
 // crashed turns a panic into the attempt's error: it is one task's misfortune, not

@@ -3,6 +3,7 @@ package task
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // RepairTextMax bounds an answer that is shown to the engine again, in bytes: a longer one is a failed try at once.
@@ -19,6 +20,10 @@ type Repair struct {
 
 // messages follow the question that the answer was to.
 func (p *Repair) messages() []Message {
+	if strings.HasPrefix(p.Error, checkFailed) {
+		return []Message{{Role: "assistant", Content: p.Text},
+			{Role: "user", Content: "That is wrong: " + p.Error + "\nAnswer the question again. Give only the corrected answer."}}
+	}
 	return []Message{{Role: "assistant", Content: p.Text},
 		{Role: "user", Content: "That answer does not keep to the form that was asked for: " + p.Error + "\nAnswer the question again, with nothing but JSON that keeps to it."}}
 }

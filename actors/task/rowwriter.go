@@ -108,6 +108,7 @@ func (w *rowWriter) spec(s *Spec) {
 	w.text("retry_of", s.RetryOf)
 	w.text("reasoning_effort", s.ReasoningEffort)
 	w.value("params", &s.Params, len(s.Params) > 0)
+	pointer(w, "checks", s.Checks)
 	pointer(w, "report", s.Report)
 	w.text("collection", s.Collection)
 	w.buf.WriteByte('}')

@@ -45,6 +45,9 @@ func (r *Record) SizeMax() int {
 	n += len(s.Request) + textSize(s.Endpoint) + paramsJSONSize(s.ReasoningEffort, s.Params)
 	n += textSize(s.ID) + textSize(s.Prompt) + textSize(s.System) + textSize(s.Model) + len(s.Format) + textSize(s.DataURL) + textSize(s.CallbackURL) + textSize(s.RetryOf)
 	n += textSize(s.Collection)
+	if s.Checks != nil {
+		n += s.Checks.size() + sizePart
+	}
 	if s.Report != nil {
 		b, _ := encodeUnescaped(s.Report) // It has only texts and numbers.
 		n += len(b) + sizePart

@@ -59,6 +59,8 @@ type Spec struct {
 	ReasoningEffort string                     `json:"reasoning_effort,omitempty" doc:"How much the model thinks before it answers; none switches thinking off. Empty: the engine's default." enum:"none,minimal,low,medium,high,xhigh,max"`
 	Params          map[string]json.RawMessage `json:"params,omitempty" doc:"Further fields of the request to the engine, like {\"top_k\":20}. null removes a default of the engine's settings."`
 
+	Checks *Checks `json:"checks,omitempty" doc:"Conditions that the last answer must meet. An answer that does not is repaired."`
+
 	Report *Report `json:"report,omitempty" doc:"Answer the prompt with a report about tables, in which every number is computed."`
 
 	Collection string `json:"collection,omitempty" doc:"Answer the prompt from the documents of this collection, with citations."`
@@ -88,6 +90,7 @@ func (s *Spec) PriorityOr() int {
 // Bytes is what the task keeps of its client's words, for quotas.
 func (s *Spec) Bytes() int {
 	n := len(s.Prompt) + len(s.System) + len(s.Request) + len(s.Format) + paramsSize(s.Params) + s.Report.size()
+	n += s.Checks.size()
 	for _, m := range s.Messages {
 		n += len(m.Content)
 	}
@@ -155,7 +158,7 @@ func (s *Spec) checkFields() error {
 	case len(s.Steps) > StepsMax:
 		return bad("steps", "has %d entries, the limit is %d", len(s.Steps), StepsMax)
 	}
-	size := len(s.Prompt) + len(s.System) + s.Report.size()
+	size := len(s.Prompt) + len(s.System) + s.Report.size() + s.Checks.size()
 	for i, m := range s.Messages {
 		if m.Role != "system" && m.Role != "user" && m.Role != "assistant" {
 			return bad(fmt.Sprintf("messages[%d].role", i), "is %q: use system, user or assistant", m.Role)
@@ -223,6 +226,9 @@ func (s *Spec) checkFields() error {
 		return err
 	}
 	if err := s.validateQuestion(); err != nil {
+		return err
+	}
+	if err := s.validateChecks(); err != nil {
 		return err
 	}
 	if err := s.validateReport(); err != nil {

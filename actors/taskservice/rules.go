@@ -70,6 +70,11 @@ func (s *Service) mayRun(ctx context.Context, spec *task.Spec, check *checker) e
 			return err
 		}
 	}
+	if s.o.Flows != nil && spec.Checks != nil {
+		if err := s.o.Flows("a task with checks"); err != nil {
+			return err
+		}
+	}
 	if d := spec.LongestTimeout(); d > s.settings.Load().TimeoutMax {
 		return fault.New(fault.Invalid, "task.validate", "timeout", "is %v, which exceeds this node's task.timeout_max", d).WithRemedy("use at most %v", s.settings.Load().TimeoutMax)
 	}

@@ -29,6 +29,9 @@ type Options struct {
 	// Params refuses reasoning_effort and params while a living node would ignore them.
 	Params func() error
 
+	// Flows refuses a field of a task that nodes before member.LevelFlows would ignore.
+	Flows func(what string) error
+
 	EnginesOf   func(ctx context.Context, nodes []cluster.Peer) Served         // what engines of other nodes serve
 	DataURL     func(url string) error                                         // refuses a URL that may never be read
 	CallbackURL func(url string) error                                         // refuses a URL that may never be called

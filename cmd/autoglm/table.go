@@ -27,6 +27,7 @@ type tableFlags struct {
 	questions            []questionFlag
 	given                batch.Table // the other flags that a recipe can also set
 	parameters           parameterFlags
+	checks               []string
 	recipe, save         string
 	collection           string
 	out, format, answers string
@@ -87,6 +88,7 @@ func (f *tableFlags) addJobFlags(app *cli.App, cmd *cobra.Command) {
 		"`columns` to fill from the answer to one --ask, like 'category: billing|technical|other; urgency: 1-5'; repeatable")
 	flags.Var(orderedFlag{"schema", &f.questions}, "schema", "`file` with a JSON schema of an object, instead of --columns")
 	flags.StringVar(&f.collection, "collection", "", "answer each --ask from the documents of the collection with this `name`")
+	flags.StringArrayVar(&f.checks, "check", nil, "`condition` that an answer must meet, like '{age} between 0 and 120'; repeatable")
 	flags.StringVar(&f.given.System, "system", "", "system `message` of each question")
 	flags.BoolVar(&f.given.Fresh, "fresh", false, "ask every question again, also if an earlier run has its answer")
 	flags.StringVar(&f.given.Sheet, "sheet", "", "`name` of the sheet in a workbook (default: the first visible one with text)")

@@ -47,6 +47,9 @@ func (f *tableFlags) readTableWith(ctx context.Context, app *cli.App, questions 
 			t.Questions[i].Collection = f.collection
 		}
 	}
+	if err := addChecks(t, f.checks); err != nil {
+		return err
+	}
 	override(t, &f.given, f.parameters.cmd.Flags().Changed)
 	f.job.Table = t
 	if f.job.Questions, err = t.Parse(); err != nil {
@@ -167,7 +170,7 @@ func (f *tableFlags) inUserTerms(err error) error {
 	if ask, notNumber := strconv.Atoi(m[2]); notNumber == nil && ask < len(f.fromFlag) {
 		name = fmt.Sprintf("%s of question %d in %s", m[3], ask+1, f.recipe)
 		if flag := map[string]string{"question": "--ask", "column": "the column of --ask", "columns": "--columns",
-			"schema": "--schema"}[m[3]]; f.fromFlag[ask] {
+			"schema": "--schema", "checks": "--check"}[m[3]]; f.fromFlag[ask] {
 			name = cmp.Or(flag, name)
 		} else if m[3] == "question" {
 			name = fmt.Sprintf("question %d in %s", ask+1, f.recipe)

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/open-autoglm/autoglm/actors/format/condition"
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/format/textio"
@@ -32,6 +33,7 @@ type Ask struct {
 
 	Declared string     // the text that ParseColumns has read, if any
 	When     string     // condition on the cells of the row; "": always
+	Checks   []string   // conditions on the answer and the cells of the row
 	Model    string     // "": that of the Questions
 	System   string     // "": that of the Questions
 	Steps    task.Steps // follow the question; the last answer fills the columns
@@ -123,18 +125,13 @@ func schemaOf(values string) map[string]any {
 			return map[string]any{"type": "integer", "minimum": low, "maximum": high}
 		}
 	}
-	if choices := splitChoices(values); len(choices) > 1 {
+	if choices := condition.SplitChoices(values); len(choices) > 1 {
 		for i := range choices {
 			choices[i] = strings.TrimSpace(choices[i])
 		}
 		return map[string]any{"type": "string", "enum": choices}
 	}
 	return map[string]any{"type": "string", "description": values}
-}
-
-// splitChoices splits at bars, also at the full-width ones that Chinese keyboards write.
-func splitChoices(text string) []string {
-	return strings.Split(strings.ReplaceAll(text, "｜", "|"), "|")
 }
 
 // ReadSchema returns the columns of a JSON schema of an object, in its order.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/open-autoglm/autoglm/actors/format/condition"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -12,7 +13,7 @@ import (
 // Graph says where the values of each question come from.
 type Graph struct {
 	Order  []int     // of the questions: each comes after those whose answers it needs
-	Inputs [][]Input // of each question: for the names in its text, then for those in its condition
+	Inputs [][]Input // of each question: for the names in its text, its condition and its checks
 }
 
 // Input is a cell of the table, or a column of the answer to another question.
@@ -29,13 +30,16 @@ func (g *Graph) Dependent(ask int) bool {
 // AnyDependent reports whether any question needs the answer to another one.
 func (g *Graph) AnyDependent() bool { return slices.ContainsFunc(g.Order, g.Dependent) }
 
-// parsedAsk is the text and the condition of an Ask.
+// parsedAsk is the text, the condition and the checks of an Ask.
 type parsedAsk struct {
 	template
-	condition condition
+	condition condition.Condition
+	checks    parsedChecks
 }
 
-func (p *parsedAsk) inputs() []string { return slices.Concat(p.Names, p.condition.names) }
+func (p *parsedAsk) inputs() []string {
+	return slices.Concat(p.Names, p.condition.Names, p.checks.names)
+}
 
 // Parse reads the texts and conditions of the questions. The methods in this file need it.
 func (q *Questions) Parse() error {
@@ -49,7 +53,10 @@ func (q *Questions) Parse() error {
 			t.places[n] = n
 		}
 		q.parsed[i].template = t
-		if q.parsed[i].condition, err = parseCondition(q.Asks[i].When); err != nil {
+		if q.parsed[i].condition, err = condition.Parse(q.Asks[i].When, fieldWhen); err != nil {
+			return q.Named(i, err)
+		}
+		if q.parsed[i].checks, err = q.Asks[i].parseChecks(); err != nil {
 			return q.Named(i, err)
 		}
 	}
@@ -120,7 +127,9 @@ func (q *Questions) unknownInput(ask, input int, name string, columns []string, 
 		}
 	}
 	err := unknown(name, known, hint)
-	if input >= len(q.parsed[ask].Names) {
+	if p := &q.parsed[ask]; input >= len(p.Names)+len(p.condition.Names) {
+		err.Key = fieldChecks
+	} else if input >= len(p.Names) {
 		err.Key = fieldWhen
 	}
 	return q.Named(ask, err)
@@ -186,8 +195,8 @@ func (q *Questions) Prompt(ask int, values []Value, used *int) (prompt string, i
 		texts[i] = v.Text
 	}
 	failed := func(v Value) bool { return v.Failed != "" }
-	tested := len(p.Names)
-	if !slices.ContainsFunc(values[tested:], failed) && !p.condition.holds(texts[tested:]) {
+	tested, checked := len(p.Names), len(p.Names)+len(p.condition.Names)
+	if !slices.ContainsFunc(values[tested:checked], failed) && !p.condition.Holds(texts[tested:checked]) {
 		return "", Answer{Skipped: true}
 	}
 	if at := slices.IndexFunc(values, failed); at >= 0 {
@@ -197,6 +206,7 @@ func (q *Questions) Prompt(ask int, values []Value, used *int) (prompt string, i
 	if prompt == questionTooLong || prompt == rowTooLong {
 		return "", Answer{Failure: fault.Sentence(q.Validate(q.Spec(ask, prompt)))}
 	}
+	prompt = p.checks.withCells(prompt, texts[checked:])
 	*used += len(prompt)
 	return prompt, Answer{Skipped: prompt == ""}
 }

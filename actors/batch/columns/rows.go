@@ -44,9 +44,10 @@ const (
 	fieldColumns  = "columns"
 	fieldSchema   = "schema"
 	fieldWhen     = "when"
+	fieldChecks   = "checks"
 )
 
-var askFields = []string{fieldQuestion, fieldColumns, fieldSchema, fieldWhen}
+var askFields = []string{fieldQuestion, fieldColumns, fieldSchema, fieldWhen, fieldChecks}
 
 // Names returns the columns that the questions name, or why one cannot be read.
 func (q *Questions) Names() (names []string, err error) {
@@ -70,12 +71,13 @@ func (q *Questions) Added() (all []tablefile.Added) {
 	return all
 }
 
-// Spec is the task that asks a question.
-func (q *Questions) Spec(ask int, question string) *task.Spec {
-	a := &q.Asks[ask]
+// Spec is the task that asks a prompt.
+func (q *Questions) Spec(ask int, prompt string) *task.Spec {
+	a, question := &q.Asks[ask], QuestionOf(prompt)
 	s := &task.Spec{Prompt: question, System: cmp.Or(a.System, q.System), Model: cmp.Or(a.Model, q.Model), Steps: a.Steps}
 	s.Collection = a.Collection
 	a.Apply(q.Apply(s))
+	s.Checks = q.checksOf(ask, prompt)
 	if a.Schema != nil {
 		format := json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(a.Schema) + `}}`)
 		setFormat(s, format)
@@ -107,12 +109,16 @@ func setFormat(s *task.Spec, format json.RawMessage) {
 	}
 }
 
-// PromptOf returns the question of a task that Spec has made.
+// PromptOf returns the prompt of a task that Spec has made.
 func PromptOf(s *task.Spec) string {
+	question := s.Prompt
 	if n := len(s.Messages); n > 0 {
-		return s.Messages[n-1].Content
+		question = s.Messages[n-1].Content
 	}
-	return s.Prompt
+	if s.Checks == nil {
+		return question
+	}
+	return joinCells(question, s.Checks.Values)
 }
 
 func (q *Questions) templates() (all []template, err error) {
@@ -127,7 +133,7 @@ func (q *Questions) templates() (all []template, err error) {
 
 // Validate checks the task of a question that Walk has passed.
 func (q *Questions) Validate(spec *task.Spec) error {
-	switch PromptOf(spec) {
+	switch QuestionOf(PromptOf(spec)) {
 	case questionTooLong:
 		return fault.New(fault.TooLarge, "table.ask", "", "the question is too long with the cells of this row; the limit is %d bytes",
 			task.PromptMax).WithRemedy("shorten the cells, or name fewer of them")

@@ -134,6 +134,7 @@ type Question struct {
 	Schema   json.RawMessage `json:"schema,omitempty"`  // of a JSON object
 
 	When   string     `json:"when,omitempty"`   // condition on the cells of the row
+	Checks []string   `json:"checks,omitempty"` // conditions on the answer
 	Model  string     `json:"model,omitempty"`  // "": that of the table
 	System string     `json:"system,omitempty"` // "": that of the table
 	Steps  task.Steps `json:"steps,omitempty"`  // follow the question

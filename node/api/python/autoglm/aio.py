@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import threading
-from typing import Any, Callable, Iterable, Mapping, TypeVar, overload
+from typing import Any, Callable, Iterable, Mapping, Sequence, TypeVar, overload
 
 from .client import Client, Errors, FrameT, Path, Recipe
 from .collection import AddedFiles, Passages
@@ -77,14 +77,16 @@ class AsyncClient:
                   column: str | None = ..., schema: Any = ..., model: str | None = ...,
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[dict[str, Any]]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...,
+                  checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
 
     @overload
     async def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ...,
                   model: str | None = ..., system: str | None = ..., fresh: bool = ..., progress: bool = ...,
                   errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
                   reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...,
-                  collection: str | None = ...) -> FrameT: ...
+                  collection: str | None = ...,
+                  checks: Sequence[str] = ...) -> FrameT: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
@@ -109,7 +111,8 @@ class AsyncClient:
                   schema: Any = ..., model: str | None = ..., system: str | None = ..., fresh: bool = ...,
                   progress: bool = ..., errors: Errors = ..., max_tokens: int | None = ...,
                   temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[dict[str, Any]]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ...,
+                  checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
 
     async def map(self, data: Any, question: str, **options: Any) -> Any:
         """See Client.map."""

@@ -115,13 +115,15 @@ class Client:
             column: str | None = ..., schema: Any = ..., model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[dict[str, Any]]: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...,
+            checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
 
     @overload
     def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ..., model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> FrameT: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ...,
+            checks: Sequence[str] = ...) -> FrameT: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
@@ -146,12 +148,14 @@ class Client:
             model: str | None = ..., system: str | None = ..., fresh: bool = ..., progress: bool = ...,
             errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
             reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...,
-            collection: str | None = ...) -> Answers[dict[str, Any]]: ...
+            collection: str | None = ...,
+            checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
 
     def map(self, data: Any, question: str, *, column: str | None = None, schema: Any = None, model: str | None = None,
             system: str | None = None, fresh: bool = False, progress: bool = True, errors: Errors = "keep",
             max_tokens: int | None = None, temperature: float | None = None, reasoning_effort: str | None = None,
-            params: Mapping[str, Any] | None = None, collection: str | None = None) -> Any:
+            params: Mapping[str, Any] | None = None, collection: str | None = None,
+            checks: Sequence[str] = ()) -> Any:
         """Asks a question about each row of data, and returns the data with the answers.
 
         data: a table of pandas, polars or pyarrow, or a list of dicts, which get new columns; the path of a table file,
@@ -165,6 +169,7 @@ class Client:
         params: further fields of each request to the engine, like {"top_k": 20}.
         collection: answer from the documents of this collection. The sources are in a further column, like
             answer_sources, or in the attribute sources of a list of answers.
+        checks: conditions that an answer must meet, like ["{age} between 0 and 120"].
         fresh: ask again, although an earlier run has the answer.
         progress: show progress in terminals and notebooks.
         errors: "keep" gives None for failed rows, and the reasons in the column errors, or in the attribute errors of
@@ -181,6 +186,8 @@ class Client:
         table.update(questions=[_question(question, column, form, rows)], fresh=fresh)
         if collection:
             table["questions"][0]["collection"] = collection
+        if checks:
+            table["questions"][0]["checks"] = [checks] if isinstance(checks, str) else list(checks)
         try:
             return self._run(rows, table, [form], progress, errors, None if collection else fields)
         except InvalidError as e:
@@ -390,7 +397,8 @@ def _content(data: Rows | pathlib.Path, tables: Sequence[Mapping[str, Any]]) -> 
         except OSError as e:
             raise InvalidError(f"the table cannot be read: {e}", "name a readable file") from e
     content = tempfile.SpooledTemporaryFile(MEMORY_MAX)
-    texts = "".join(f"{q.get('question', '')} {q.get('when', '')}" for table in tables for q in table["questions"])
+    texts = "".join(f"{q.get('question', '')} {q.get('when', '')} {' '.join(map(str, q.get('checks') or ()))}"
+                    for table in tables for q in table["questions"])
     for table in tables:
         truth = (table.get("evaluate") or {}).get("truth")
         texts += "".join(f"{{{name}}}" for name in truth.values()) if isinstance(truth, Mapping) else ""

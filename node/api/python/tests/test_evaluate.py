@@ -21,3 +21,8 @@ class TestEvaluate(NodeTest):
     def test_refuses_a_question_with_the_truth(self) -> None:
         with self.assertRaisesRegex(autoglm.InvalidError, "has the right answers"):
             self.client.evaluate(ROWS, [{"column": "topic", "question": "{Label}"}], truth={"topic": "Label"})
+
+    def test_checks_see_other_cells(self) -> None:
+        rows = self.client.map(ROWS, "{Text}", column="same", checks=["{same} = {Other}"])
+        self.assertEqual([row["same"] for row in rows], [None, "b", "c"])
+        self.assertIn("fails the check {same} = {Other}", rows.errors[0])
