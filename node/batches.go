@@ -35,7 +35,7 @@ func (n *Node) openBulk() error {
 		Engines: n.batchEngines, Reserve: n.admitBytes, Versions: n.collectionVersions,
 		Tables: func(t *batch.Table, job bool) error {
 			if t.NeedsFlows() {
-				return n.flowGate("a table with evaluate, checks, or a condition with a pattern, a range or a second cell")
+				return n.flowGate("a table with evaluate, checks, confidence, or a condition with a pattern, a range or a second cell")
 			}
 			if job {
 				return member.VersionGate(n.svc.members(), member.LevelJobs, "a table with the answer cache or with dependent questions")

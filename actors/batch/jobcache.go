@@ -75,7 +75,7 @@ func (o *Options) openCache(ctx context.Context, tenantName string, h *Header, q
 	ids := make([]string, len(q.Asks))
 	for i, a := range q.Asks {
 		name := a.Question
-		for _, column := range a.Columns {
+		for _, column := range a.Written() {
 			name += "\x00" + column.Name
 		}
 		c.names = append(c.names, name)

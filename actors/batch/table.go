@@ -35,6 +35,8 @@ type Table struct {
 	Cache  string `json:"cache,omitempty" required:"false" maxLength:"255" doc:"Name of a separate part of the tenant's cache."`
 	Sample int    `json:"sample,omitempty" required:"false" minimum:"0" maximum:"10000" doc:"Ask only about so many rows from all over the table, with different questions."`
 
+	Confidence bool `json:"confidence,omitempty" required:"false" doc:"Add a column NAME_confidence for each column with choices."`
+
 	Evaluate *KnownAnswers `json:"evaluate,omitempty" required:"false" doc:"Ask about the rows with known answers, to score the job."`
 }
 
@@ -80,7 +82,7 @@ func (t *Table) needsJob() bool {
 
 // NeedsFlows reports whether the table has a field that nodes before member.LevelFlows do not know.
 func (t *Table) NeedsFlows() bool {
-	return t.Evaluate != nil || slices.ContainsFunc(t.Questions, func(q Question) bool {
+	return t.Evaluate != nil || t.Confidence || slices.ContainsFunc(t.Questions, func(q Question) bool {
 		when, _ := condition.Parse(q.When, "when") // Table.questions reports the error.
 		return len(q.Checks) > 0 || when.Extended
 	})
@@ -159,6 +161,9 @@ func (t *Table) questions() (*columns.Questions, error) {
 		if err != nil {
 			return nil, q.Named(i, err)
 		}
+		if t.Confidence {
+			a.AddConfidence()
+		}
 		for _, c := range a.Columns {
 			if c.Name == "" || len(c.Name) > columnNameMax {
 				return nil, bad(at(i, "column"), "is %.40q: use a name with 1 to %d bytes", c.Name, columnNameMax)
@@ -172,6 +177,9 @@ func (t *Table) questions() (*columns.Questions, error) {
 		if err := q.Spec(i, "x").Validate(); err != nil {
 			return nil, err
 		}
+	}
+	if t.Confidence && !slices.ContainsFunc(q.Asks, func(a columns.Ask) bool { return len(a.Confidence) > 0 }) {
+		return nil, bad("table.confidence", "needs a column with choices, or a boolean").WithRemedy("add one, like 'topic: billing|other'")
 	}
 	if err := q.Parse(); err != nil {
 		return q, err

@@ -198,6 +198,7 @@ func (w *Worker) check(x *task.Work, a *task.Answer) (err error) {
 	if err := w.Run.Check(x.Record.FormatOr(), a); err != nil {
 		return err
 	}
+	a.AddConfidence()
 	return x.Record.CheckConditions(a)
 }
 

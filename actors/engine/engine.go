@@ -63,6 +63,7 @@ type Request struct {
 	ReasoningEffort string                     // one of task.ReasoningEfforts; "": what the engine's settings say
 	Params          map[string]json.RawMessage // further fields of the request; read only
 	Timed           bool                       // The caller limits the time of the request, so HTTPTimeout does not apply.
+	Choices         task.Choices               // fields of the answer that need log-probabilities
 
 	// Of a whole OpenAI request, in place of the messages and all settings: where it goes, and what is sent, with Model in it
 	// already. Raw nil: chat.
@@ -99,4 +100,6 @@ type Response struct {
 	thoughts int // of OutputTokens: those of reasoning, which may not be in the answer
 
 	described []Message // the messages as sent, if they had the description of a response_format
+
+	confidence map[string]float64 // in the fields of Request.Choices
 }

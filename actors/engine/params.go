@@ -61,6 +61,7 @@ type params struct {
 	refusedForSchema formats          // types that the engine refused for the response_format of this request
 	needsJSONWord    bool             // json_object needs the word JSON in the messages
 	noSystem         bool             // the chat template refuses system messages
+	logprobsRefusals int              // position in alternativesAsked
 }
 
 // refusedForm is how engines say that they do not know a parameter.
@@ -68,6 +69,11 @@ var refusedForm = regexp.MustCompile(`unsupported|not support|unrecogni[sz]ed|un
 
 // after returns the params to ask again with when an engine refused a request for one of them.
 func (p params) after(status int, e engineError, r *Request) (next params, again bool) {
+	refused := status == http.StatusBadRequest || status == http.StatusForbidden || status == http.StatusUnprocessableEntity
+	if refused && p.asksLogprobs(r) && logprobsRefusal.MatchString(strings.ToLower(e.param+" "+e.message)) {
+		p.logprobsRefusals++
+		return p, true
+	}
 	if status != http.StatusBadRequest && status != http.StatusUnprocessableEntity && status != http.StatusInternalServerError || e.isTooLong() {
 		return p, false
 	}

@@ -80,7 +80,7 @@ func (r *Runner) Prepare(ctx context.Context, models []string, w *task.Work) (*R
 	return &Request{
 		Model: model, Messages: ask.Messages, MaxTokens: ask.MaxTokens, Temperature: ask.Temperature, TopP: spec.TopP,
 		Seed: spec.Seed, Stop: spec.Stop, Format: ask.Format, Key: keyOf(w), Trace: w.Record.Trace, TraceState: w.Record.TraceState, Baggage: w.Record.Baggage,
-		ReasoningEffort: ask.ReasoningEffort, Params: ask.Params,
+		ReasoningEffort: ask.ReasoningEffort, Params: ask.Params, Choices: w.Record.Choices(),
 	}, a, nil
 }
 
@@ -115,6 +115,7 @@ func (r *Runner) Ask(ctx context.Context, e Engine, q *Request, w *task.Work, a 
 	a.Status, a.Body, a.Reasoning, a.Details = res.Status, res.Raw, res.Reasoning, res.Details
 	a.Text, a.FinishReason, a.Model, a.PromptTokens, a.OutputTokens = res.Text, res.FinishReason, res.Model, res.PromptTokens, res.OutputTokens
 	a.Identity = res.Identity
+	a.Confidence = res.confidence
 	if a.Warning = res.Warning; res.Truncated {
 		r.Meter.Truncated.WithLabelValues(e.Name()).Inc()
 	}

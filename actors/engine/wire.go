@@ -42,7 +42,7 @@ func encodeChat(buf *bytes.Buffer, r *Request, p params) error {
 	if !p.noStream {
 		q.Stream = new(bool)
 	}
-	further := furtherFields(r, p.refusedSpellings.sent(r))
+	further := p.withLogprobs(furtherFields(r, p.refusedSpellings.sent(r)), r)
 	for name, value := range further {
 		switch name { // the params of a step replace these fields of its task
 		case "top_p":
@@ -74,7 +74,8 @@ func encodeChat(buf *bytes.Buffer, r *Request, p params) error {
 type chatResponse struct {
 	Model   lenient[string] `json:"model"`
 	Choices []struct {
-		FinishReason reason `json:"finish_reason"`
+		FinishReason reason          `json:"finish_reason"`
+		Logprobs     json.RawMessage `json:"logprobs"`
 		Message      struct {
 			task.Reply
 			Refusal   lenient[string]            `json:"refusal"`
@@ -152,6 +153,7 @@ func decodeChat(name string, r *Request, body []byte) (*Response, error) {
 	}
 	res := a.Usage.V.into(&Response{Text: answer, Reasoning: thinking, FinishReason: string(c.FinishReason),
 		Model: cmp.Or(a.Model.V, r.Model)})
+	res.confidence = confidences(answer, c.Logprobs, r.Choices)
 	warn(r, res) // by what the engine counted
 	boundUsage(r, res, len(body), 1)
 	return res, nil

@@ -79,6 +79,8 @@ type Answer struct {
 	Identity string `json:"identity,omitempty"` // of the model, for lines and subtasks; see Identities
 
 	Details json.RawMessage `json:"details,omitempty"` // of a flow, like the facts of a report
+
+	Confidence map[string]float64 `json:"-"` // by field, until AddConfidence moves it into Text
 }
 
 // Identities returns the identities of the models that wrote the answer; see engine.Identity. The

@@ -109,6 +109,9 @@ func (w *rowWriter) spec(s *Spec) {
 	w.text("reasoning_effort", s.ReasoningEffort)
 	w.value("params", &s.Params, len(s.Params) > 0)
 	pointer(w, "checks", s.Checks)
+	if len(s.Confidence) > 0 {
+		pointer(w, "confidence", &s.Confidence)
+	}
 	pointer(w, "report", s.Report)
 	w.text("collection", s.Collection)
 	w.buf.WriteByte('}')

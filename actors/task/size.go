@@ -45,6 +45,7 @@ func (r *Record) SizeMax() int {
 	n += len(s.Request) + textSize(s.Endpoint) + paramsJSONSize(s.ReasoningEffort, s.Params)
 	n += textSize(s.ID) + textSize(s.Prompt) + textSize(s.System) + textSize(s.Model) + len(s.Format) + textSize(s.DataURL) + textSize(s.CallbackURL) + textSize(s.RetryOf)
 	n += textSize(s.Collection)
+	n += s.Confidence.size()
 	if s.Checks != nil {
 		n += s.Checks.size() + sizePart
 	}

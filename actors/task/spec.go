@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -61,6 +62,8 @@ type Spec struct {
 
 	Checks *Checks `json:"checks,omitempty" doc:"Conditions that the last answer must meet. An answer that does not is repaired."`
 
+	Confidence Choices `json:"confidence,omitempty" doc:"Fields of the last answer with their choices. Each gets a field NAME_confidence."`
+
 	Report *Report `json:"report,omitempty" doc:"Answer the prompt with a report about tables, in which every number is computed."`
 
 	Collection string `json:"collection,omitempty" doc:"Answer the prompt from the documents of this collection, with citations."`
@@ -90,7 +93,7 @@ func (s *Spec) PriorityOr() int {
 // Bytes is what the task keeps of its client's words, for quotas.
 func (s *Spec) Bytes() int {
 	n := len(s.Prompt) + len(s.System) + len(s.Request) + len(s.Format) + paramsSize(s.Params) + s.Report.size()
-	n += s.Checks.size()
+	n += s.Checks.size() + s.Confidence.size()
 	for _, m := range s.Messages {
 		n += len(m.Content)
 	}
@@ -228,7 +231,7 @@ func (s *Spec) checkFields() error {
 	if err := s.validateQuestion(); err != nil {
 		return err
 	}
-	if err := s.validateChecks(); err != nil {
+	if err := cmp.Or(s.validateChecks(), s.validateConfidence()); err != nil {
 		return err
 	}
 	if err := s.validateReport(); err != nil {

@@ -70,8 +70,8 @@ func (s *Service) mayRun(ctx context.Context, spec *task.Spec, check *checker) e
 			return err
 		}
 	}
-	if s.o.Flows != nil && spec.Checks != nil {
-		if err := s.o.Flows("a task with checks"); err != nil {
+	if s.o.Flows != nil && (spec.Checks != nil || len(spec.Confidence) > 0) {
+		if err := s.o.Flows("a task with checks or confidence"); err != nil {
 			return err
 		}
 	}

@@ -89,6 +89,7 @@ func (f *tableFlags) addJobFlags(app *cli.App, cmd *cobra.Command) {
 	flags.Var(orderedFlag{"schema", &f.questions}, "schema", "`file` with a JSON schema of an object, instead of --columns")
 	flags.StringVar(&f.collection, "collection", "", "answer each --ask from the documents of the collection with this `name`")
 	flags.StringArrayVar(&f.checks, "check", nil, "`condition` that an answer must meet, like '{age} between 0 and 120'; repeatable")
+	flags.BoolVar(&f.given.Confidence, "confidence", false, "add a column with the confidence of the model, 0 to 1, for each choice")
 	flags.StringVar(&f.given.System, "system", "", "system `message` of each question")
 	flags.BoolVar(&f.given.Fresh, "fresh", false, "ask every question again, also if an earlier run has its answer")
 	flags.StringVar(&f.given.Sheet, "sheet", "", "`name` of the sheet in a workbook (default: the first visible one with text)")

@@ -67,6 +67,7 @@ func override(t, flags *batch.Table, given func(flag string) bool) {
 		"encoding":         func() { t.Encoding = flags.Encoding },
 		"header-row":       func() { t.HeaderRow, t.NoHeader = flags.HeaderRow, flags.NoHeader },
 		"no-header":        func() { t.HeaderRow, t.NoHeader = flags.HeaderRow, flags.NoHeader },
+		"confidence":       func() { t.Confidence = flags.Confidence },
 		"fresh":            func() { t.Fresh = flags.Fresh },
 		"sample":           func() { t.Sample, t.Rows = min(flags.Sample, batch.SampleMax), 0 },
 		"max-tokens":       func() { t.MaxTokens = flags.MaxTokens },
@@ -150,7 +151,7 @@ var requestField = regexp.MustCompile(`^(4\d\d [A-Za-z ]+: )?'?(?:table\.)?(?:qu
 var fieldFlags = map[string]string{"questions": "--ask", "model": "--model", "system": "--system", "sample": "--sample",
 	"max_tokens": "--max-tokens", "temperature": "--temperature", "reasoning_effort": "--reasoning-effort", "params": "--param",
 	"completion_window": "--window", "priority": "--priority", "response_format": "the schema of --columns or --schema",
-	"collection": "--collection"}
+	"collection": "--collection", "confidence": "--confidence"}
 
 // inUserTerms makes an error about a field of the request name the flag or the recipe instead.
 func (f *tableFlags) inUserTerms(err error) error {

@@ -40,6 +40,8 @@ type Ask struct {
 	Examples []Example  // precede the question
 	Parameters
 
+	Confidence task.Choices // see AddConfidence
+
 	Format json.RawMessage // response_format of an answer that fills one column as it is
 
 	Collection string // whose documents answer the question; "": none

@@ -96,5 +96,5 @@ func (q *Questions) checksOf(ask int, prompt string) *task.Checks {
 }
 
 // TakesImports reports whether an answer from elsewhere can stand for one of the model. Such an
-// answer has not been checked.
-func (a *Ask) TakesImports() bool { return len(a.Checks) == 0 }
+// answer has not been checked, and has no confidence.
+func (a *Ask) TakesImports() bool { return len(a.Checks) == 0 && len(a.Confidence) == 0 }

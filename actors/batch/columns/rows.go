@@ -77,7 +77,7 @@ func (q *Questions) Spec(ask int, prompt string) *task.Spec {
 	s := &task.Spec{Prompt: question, System: cmp.Or(a.System, q.System), Model: cmp.Or(a.Model, q.Model), Steps: a.Steps}
 	s.Collection = a.Collection
 	a.Apply(q.Apply(s))
-	s.Checks = q.checksOf(ask, prompt)
+	s.Checks, s.Confidence = q.checksOf(ask, prompt), a.Confidence
 	if a.Schema != nil {
 		format := json.RawMessage(`{"type":"json_schema","json_schema":{"name":"columns","strict":true,"schema":` + string(a.Schema) + `}}`)
 		setFormat(s, format)

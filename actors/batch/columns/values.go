@@ -45,8 +45,13 @@ func (a *Ask) Join(old Answer, values map[int]string) (string, error) {
 	if old.Answered {
 		_ = json.Unmarshal([]byte(old.Text), &fields) // The other columns of a broken answer stay empty.
 	}
+	for i := len(a.Written()); i < len(a.Columns); i++ {
+		if _, ok := values[i]; ok {
+			return "", fault.New(fault.Invalid, "table.correct", "", "is for the column %.100q, which is computed", a.Columns[i].Name)
+		}
+	}
 	var members []string
-	for i, c := range a.Columns {
+	for i, c := range a.Written() {
 		value := fields[c.Name]
 		if text, ok := values[i]; ok {
 			var err error

@@ -64,6 +64,9 @@ func (j *Job) count(row client.Row, c *Count) []columns.Answer {
 			answers[i] = columns.Answer{Text: cmp.Or(cell.Text, cell.Values[0]), Answered: true, Warning: cell.Warning,
 				Sources: cell.Sources}
 			c.Wide = c.Wide || slices.ContainsFunc(cell.Values, columns.Wide)
+			if note := j.Questions.Asks[i].ConfidenceNote(cell.Values); note != "" && cell.State != batch.StateCorrected {
+				j.note(note)
+			}
 		}
 		if c.Cells++; answers[i].Warning != "" {
 			c.Warned++

@@ -325,7 +325,8 @@ class Client:
         rows = data if isinstance(data, Rows) else None
         if isinstance(rows, Texts) and not rows.size:  # or an empty list of dicts
             return Answers()
-        outcome = Outcome(forms, objects=isinstance(rows, Texts), keep_input=rows is None)
+        outcome = Outcome(forms, objects=isinstance(rows, Texts), keep_input=rows is None,
+                          confidence=bool(table.get("confidence")))
         with Store(self._answers) as store:
             with _content(data, [table]) as content:
                 job = self._upload(store, data, table, content)
@@ -336,7 +337,7 @@ class Client:
             for page in job.pages(progress):
                 outcome.add(page)
             job.ask_again(outcome.refused())
-        for note in job.batch.get("table_notes", ()):
+        for note in [*job.batch.get("table_notes", ()), *sorted(outcome.notes)]:
             warnings.warn(note, stacklevel=3)
         if job.pause_reason:
             warnings.warn(f"the job was stopped, because {job.pause_reason} (the same call again asks all questions)",

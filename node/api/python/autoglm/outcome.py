@@ -12,6 +12,7 @@ from .schema import Schema
 
 ERRORS = "errors"  # column with the reasons of failures
 WARNINGS = "warnings"  # column with the warnings of answers
+CONFIDENCE = "_confidence"  # ends the name of a column with the confidence in another one
 
 
 @dataclasses.dataclass(slots=True)
@@ -28,7 +29,10 @@ class Cell:
 class Outcome:
     """Collects the pages of a job. forms has the schema of each question, or None."""
 
-    def __init__(self, forms: Sequence[Schema | None], *, objects: bool, keep_input: bool) -> None:
+    def __init__(self, forms: Sequence[Schema | None], *, objects: bool, keep_input: bool,
+                 confidence: bool = False) -> None:
+        self.notes: set[str] = set()  # about the whole job
+        self._confidence = confidence
         self._forms = forms
         self._objects = objects  # An answer with a schema is one object, not a value for each column.
         self._keep_input = keep_input
@@ -54,11 +58,26 @@ class Outcome:
             if form is not None and self._objects:
                 cell.values = [form.parse(text)]
             else:
-                fields = {**(json.loads(text) or {}), **(form.fields(form.parse(text)) if form else {})}
+                fields = json.loads(text) or {}
+                if added := self._confidences(answer, names, form):  # A schema may forbid further fields.
+                    text = json.dumps({name: value for name, value in fields.items() if name not in added})
+                fields.update(form.fields(form.parse(text)) if form else {})
                 cell.values = [fields.get(name) for name in names]
         except (TypeError, ValueError) as e:
             return Cell(error=f"the answer does not fit the schema: {e}", refused=answer["state"] != "corrected")
         return cell
+
+    def _confidences(self, answer: Mapping[str, Any], names: Sequence[str], form: Schema | None) -> list[str]:
+        """Returns the columns with the confidence in another one, and notes those that the engine left empty."""
+        if not self._confidence:
+            return []
+        values = dict(zip(names, answer["values"]))
+        own = form.json.get("properties", ()) if form else ()
+        added = [name + CONFIDENCE for name in names if name + CONFIDENCE in values and name + CONFIDENCE not in own]
+        for name in added:
+            if values[name.removesuffix(CONFIDENCE)] and not values[name] and answer["state"] != "corrected":
+                self.notes.add(f'the column "{name}" has empty cells, because the engine gave no log-probabilities')
+        return added
 
     def refused(self) -> list[tuple[int, str]]:
         """Returns the number of the row and a column of each answer that a schema has refused."""

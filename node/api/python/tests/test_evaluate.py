@@ -26,3 +26,9 @@ class TestEvaluate(NodeTest):
         rows = self.client.map(ROWS, "{Text}", column="same", checks=["{same} = {Other}"])
         self.assertEqual([row["same"] for row in rows], [None, "b", "c"])
         self.assertIn("fails the check {same} = {Other}", rows.errors[0])
+
+    def test_confidence_without_log_probabilities(self) -> None:
+        with self.assertWarnsRegex(UserWarning, "no log-probabilities"):
+            rows = self.client.run([{"Text": '{"topic": "a"}'}], [{"columns": "topic: a|b", "question": "{Text}"}],
+                                   confidence=True)
+        self.assertEqual((rows[0]["topic"], rows[0]["topic_confidence"]), ("a", None))
