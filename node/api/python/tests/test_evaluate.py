@@ -6,8 +6,9 @@ import autoglm
 
 from .support import NodeTest
 
-ROWS = [{"Text": "a", "Other": "b", "Label": "A"}, {"Text": "b", "Other": "b", "Label": "a"},
-        {"Text": "c", "Other": "c", "Label": None}]
+ROWS: list[dict[str, str | None]] = [
+    {"Text": "a", "Other": "b", "Label": "A"}, {"Text": "b", "Other": "b", "Label": "a"},
+    {"Text": "c", "Other": "c", "Label": None}]
 
 
 class TestEvaluate(NodeTest):
