@@ -39,6 +39,12 @@ func fillRandomly(t *testing.T, r *rand.Rand, v reflect.Value) {
 	case *map[string]json.RawMessage:
 		*p = []map[string]json.RawMessage{{}, {"b": json.RawMessage(`{ "c": "<" }`), "a": nil}}[r.IntN(2)]
 		return
+	case *map[string]float64:
+		*p = map[string]float64{"a": 0.5}
+		return
+	case *Choices:
+		*p = []Choices{{}, {"b": {"<", "\n"}, "a": nil}}[r.IntN(2)]
+		return
 	case *map[string]string:
 		*p = []map[string]string{{}, {"b": "<", "a": "\n"}}[r.IntN(2)]
 		return

@@ -44,8 +44,8 @@ var shapes = []shape{{
 	leftOut: "batch_id custom_id prompt",
 	changed: map[string]string{"model": "model", "finish_reason": "finish_reason"}, // of the latest attempt
 }, {
-	name:    "wire.BriefOf (node/api/wire/task.go)",
-	json:    func(t *testing.T, s sample) []byte { return marshal(t, wire.BriefOf(tenant.Bare(s.id), s.record)) },
+	name: "wire.BriefOf (node/api/wire/task.go)",
+	json: func(t *testing.T, s sample) []byte { return marshal(t, wire.BriefOf(tenant.Bare(s.id), s.record)) },
 	leftOut: "prompt answer reasoning answers response finish_reason warning incomplete has_report " +
 		"citations engine usage started_at run_seconds",
 	changed: map[string]string{"model": "model"},
