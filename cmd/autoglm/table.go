@@ -74,6 +74,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.StringVar(&f.format, "format", "", "output `format`: "+strings.Join(tablefile.Formats(), ", "))
 	flags.StringVar(&f.given.Model, "model", "", "`name` of the model (default: the default model of the cluster)")
 	flags.IntVar(&f.given.Sample, "sample", 0, "ask only about `N` rows from all over the table, show the answers, and estimate the rest")
+	ocrModelFlag(cmd, &f.documents.ocrModel)
 	cli.Complete(cmd, "format", tablefile.Formats()...)
 	return cmd
 }
@@ -97,7 +98,6 @@ func (f *tableFlags) addJobFlags(app *cli.App, cmd *cobra.Command) {
 	flags.IntVar(&f.given.HeaderRow, "header-row", 0, "the column names are in row `N`, counted from 1 (default: a guess)")
 	flags.BoolVar(&f.given.NoHeader, "no-header", false, "the first row is data; the columns are column_1, column_2 and so on")
 	flags.BoolVar(&f.documents.perPage, "per-page", false, "for documents: one row for each page, with the column page")
-	ocrModelFlag(cmd, &f.documents.ocrModel)
 	flags.StringVar(&f.answers, "answers", "",
 		"`file` that stands for a separate set of answers (default: the shared answers of the tenant)")
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
