@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/open-autoglm/autoglm/actors/collection"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
+	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/ocr"
 	"github.com/open-autoglm/autoglm/node/api/client"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 )
@@ -57,7 +57,7 @@ func newCollectionList(app *cli.App) *cobra.Command {
 		tab := cli.NewTable("SOURCE", "SIZE", "PASSAGES", "UNREAD PAGES")
 		for _, f := range files {
 			if !app.JSON() {
-				tab.Row(f.Source, cli.Bytes(uint64(f.Bytes)), f.Passages, pageRanges(f.Unread))
+				tab.Row(f.Source, cli.Bytes(uint64(f.Bytes)), f.Passages, ocr.PageRanges(f.Unread))
 			} else if err := app.PrintJSON(f); err != nil {
 				return err
 			}
@@ -82,22 +82,6 @@ func embeddingsOf(c *wire.Collection) string {
 		text += ": " + c.EmbeddingError
 	}
 	return text
-}
-
-// pageRanges writes ascending page numbers like "1-3, 7".
-func pageRanges(pages []int) string {
-	var ranges []string
-	for from, to := 0, 0; from < len(pages); from = to + 1 {
-		for to = from; to+1 < len(pages) && pages[to+1] == pages[to]+1; {
-			to++
-		}
-		text := strconv.Itoa(pages[from])
-		if to > from {
-			text += "-" + strconv.Itoa(pages[to])
-		}
-		ranges = append(ranges, text)
-	}
-	return strings.Join(ranges, ", ")
 }
 
 func newCollectionRemove(app *cli.App) *cobra.Command {

@@ -282,7 +282,7 @@ func (a *collectionAdder) report(f wire.CollectionFile) error {
 	case f.Error != nil:
 		warning = strings.TrimSuffix("failed: "+f.Error.Detail+"; "+f.Error.Remedy, "; ")
 	case len(f.Unread) > 0:
-		warning = "unread pages, which have no text and cannot be searched: " + pageRanges(f.Unread)
+		warning = "unread pages, which have no text and cannot be searched: " + ocr.PageRanges(f.Unread)
 	case f.Passages == 0:
 		warning = "has no text"
 	default:

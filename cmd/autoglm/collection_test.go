@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
+	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/ocr"
 	"github.com/open-autoglm/autoglm/node"
 )
 
@@ -71,6 +72,6 @@ func TestCollectionCommands(t *testing.T) {
 }
 
 func TestPageRanges(t *testing.T) {
-	require.Equal(t, "1-3, 5, 7-8", pageRanges([]int{1, 2, 3, 5, 7, 8}))
-	require.Empty(t, pageRanges(nil))
+	require.Equal(t, "1-3, 5, 7-8", ocr.PageRanges([]int{1, 2, 3, 5, 7, 8}))
+	require.Empty(t, ocr.PageRanges(nil))
 }

@@ -196,7 +196,12 @@ func (r *Reader) submit(ctx context.Context, id string, image document.Image) (p
 		return pageTask{id: id, existed: true}, nil
 	}
 	if kind := fault.KindOf(err); kind == fault.Invalid || kind == fault.NotFound { // The request varies only in its model.
-		return pageTask{}, fault.New(fault.Invalid, "ocr.submit", "--ocr-model", "cannot be used: %s", fault.Sentence(err))
+		cause := fault.Plain(err)
+		if problem, ok := errors.AsType[*wire.Problem](err); ok {
+			cause = problem.Detail
+		}
+		return pageTask{}, fault.New(fault.Invalid, "ocr.submit", "--ocr-model", "cannot be used: %s", cause).
+			WithRemedy("name a served model that reads images: see autoglm model list")
 	}
 	if submitted.Warning != "" {
 		r.warned.Do(func() { r.Warn(submitted.Warning) })

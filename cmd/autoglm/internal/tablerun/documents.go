@@ -7,7 +7,6 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
@@ -168,26 +167,10 @@ func describeUnread(pages []document.Page) (texts []string) {
 		case len(n) == 1:
 			texts = append(texts, fmt.Sprintf("page %d is unread: %s", n[0], reason))
 		default:
-			texts = append(texts, fmt.Sprintf("each of the pages %s is unread: %s", ranges(n), reason))
+			texts = append(texts, fmt.Sprintf("each of the pages %s is unread: %s", ocr.PageRanges(n), reason))
 		}
 	}
 	return texts
-}
-
-// ranges writes ascending numbers like "1-3, 7".
-func ranges(numbers []int) string {
-	var parts []string
-	for start, i := 0, 0; i < len(numbers); i++ {
-		if i+1 < len(numbers) && numbers[i+1] == numbers[i]+1 {
-			continue
-		}
-		part := strconv.Itoa(numbers[start])
-		if i > start {
-			part += "-" + strconv.Itoa(numbers[i])
-		}
-		parts, start = append(parts, part), i+1
-	}
-	return strings.Join(parts, ", ")
 }
 
 func (c *DocumentCount) add(r ocr.Result) {
