@@ -13,12 +13,6 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-// Limits of workbooks. A workbook is checked completely each time it is opened, also for a preview.
-const (
-	bookPackedMax   = 50e6  // bytes of a workbook
-	bookUnpackedMax = 200e6 // bytes of the files in it
-)
-
 // purpose says why a table is opened.
 type purpose struct {
 	expansion bool   // No client waits for it.
@@ -44,7 +38,7 @@ func (o *Options) openTable(ctx context.Context, id string, read tablefile.Optio
 			WithRemedy("upload a CSV, TSV, JSON Lines, XLSX or Parquet file")
 	}
 	t := &openTable{stored: r, release: func() {}}
-	read.Dir, read.PackedMax, read.UnpackedMax = o.Dir, bookPackedMax, bookUnpackedMax
+	read.Dir, read.PackedMax, read.UnpackedMax = o.Dir, isolated.WorkbookPackedMax, isolated.WorkbookUnpackedMax
 	inChild := p.format == tablefile.XLSX || p.format == tablefile.Parquet
 	if !inChild && in.Of == nil { // The output of a batch is JSON Lines.
 		head := make([]byte, 16)

@@ -19,9 +19,6 @@ import (
 
 const op = "collection.add"
 
-// Limits of workbooks, in bytes.
-const bookPackedMax, bookUnpackedMax = 50e6, 200e6
-
 const tableWithin = 2 * time.Minute // to read one table
 
 // textColumns are the usual names of the column with the text.
@@ -101,7 +98,7 @@ func (r *reader) table(ctx context.Context, data []byte, dir string) (err error)
 	defer cancel()
 	defer func() { err = cmp.Or(context.Cause(ctx), err) }()
 	name, file := path.Base(r.File.Source), memoryFile{bytes.NewReader(data), ctx}
-	o := tablefile.Options{Dir: dir, PackedMax: bookPackedMax, UnpackedMax: bookUnpackedMax}
+	o := tablefile.Options{Dir: dir, PackedMax: isolated.WorkbookPackedMax, UnpackedMax: isolated.WorkbookUnpackedMax}
 	var table *tablefile.Source
 	if tablefile.IsBinary(data[:min(len(data), 16)]) {
 		table, err = isolated.Open(ctx, file, name, o, isolated.DefaultLimits())

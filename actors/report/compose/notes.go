@@ -200,6 +200,11 @@ func (v view) noteReading(w *writer, table *sqltool.TableInfo) {
 			}
 		case typed.NoteTotals:
 			t = v.say("Rows of totals{0} are left out, so that nothing is counted twice.", "已排除汇总行{0}，以免重复计算。", examples)
+		case typed.NoteKeptTotals:
+			t = v.say("Some rows{0} may be totals, but are counted as data.", "有些行{0}可能是汇总行，但已按数据计入。", examples)
+		case typed.NoteMixedTypes:
+			t = v.say("The column {0} is read as text, because too many of its cells{1} are not numbers or dates.",
+				"{0}列中不是数字或日期的单元格{1}过多，已按文本读取。", name, examples)
 		case typed.NoteRepeatedHeaders:
 			t = v.say("Rows that repeat the header are left out.", "已排除重复的表头行。")
 		case typed.NoteFooters:

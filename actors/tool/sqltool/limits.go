@@ -9,10 +9,6 @@ import (
 const (
 	slots      = 4    // steps that a node runs at once
 	columnsMax = 1000 // of a table; SQLite allows 2000, and dates add some
-
-	// The limits of workbooks are those of table jobs.
-	workbookPackedMax   = 50e6
-	workbookUnpackedMax = 200e6
 )
 
 // limits are the bounds that tests make smaller. Sizes are in bytes, and apply to all tables of a

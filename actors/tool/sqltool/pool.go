@@ -31,6 +31,7 @@ type pool struct {
 
 	mu       sync.Mutex
 	sessions []*session // the most recently released is the last
+	started  int        // sessions so far
 	closed   bool
 }
 
@@ -85,7 +86,8 @@ func (p *pool) join(tenantName, step string, sources []source) (*session, error)
 	s := p.lookup(key)
 	if s == nil {
 		s = newSession(tenantName, key, sources, &p.limits)
-		p.sessions = append(p.sessions, s)
+		p.started++
+		s.number, p.sessions = p.started, append(p.sessions, s)
 		p.ended.Go(func() { p.run(s) })
 	}
 	s.users++
@@ -198,8 +200,15 @@ func (p *pool) expire(s *session) {
 	}
 }
 
-// trim ends the unused sessions beyond the limits, the least recently used first.
+// trim ends the unused sessions beyond the limits, the least recently used first. The size of a
+// session that is still loading is unknown, so only one is kept. That is the oldest, so that steps
+// whose attempts time out in turn cannot keep each other from loading.
 func (p *pool) trim() {
+	loading := slices.DeleteFunc(slices.Clone(p.sessions), func(s *session) bool { return s.users > 0 || s.bytes > 0 })
+	slices.SortFunc(loading, func(a, b *session) int { return a.number - b.number })
+	for _, s := range loading[min(1, len(loading)):] {
+		p.remove(s)
+	}
 	count, bytes := 0, int64(0)
 	for _, s := range slices.Backward(slices.Clone(p.sessions)) {
 		if s.users > 0 {

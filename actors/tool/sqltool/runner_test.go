@@ -150,6 +150,22 @@ func TestTablesOfAllFormatsCanBeJoined(t *testing.T) {
 	require.Equal(t, "[[2]]", f.rows(t, query, tables...))
 }
 
+func TestDecimalAppliesOnlyToTextCells(t *testing.T) {
+	f := newFixture(t)
+	// The writer of workbooks would store a plain 1.234 as a number.
+	for format, text := range map[string]string{tablefile.XLSX: "1.234 €", tablefile.JSONL: "1.234", tablefile.Parquet: "1.234"} {
+		var b bytes.Buffer
+		added := []tablefile.Added{{Name: "stored", Bare: true, Type: tablefile.Number}}
+		w, err := tablefile.Create(&b, format, &tablefile.Source{}, []string{"written"}, added, tablefile.WriterOptions{})
+		require.NoError(t, err)
+		require.NoError(t, w.Write(tablefile.Row{Cells: []string{text}}, []string{"1.234"}))
+		require.NoError(t, w.Close())
+		url := "https://tables.test/amounts." + format
+		f.files[url] = b.String()
+		assert.Equal(t, "[[1234,1.234]]", f.rows(t, "SELECT written, stored FROM data", task.Table{URL: url, Decimal: "comma"}), format)
+	}
+}
+
 func TestHarmfulAndInvalidQueriesAreRefused(t *testing.T) {
 	f, path := newFixture(t), filepath.Join(t.TempDir(), "copy.db")
 	for query, want := range map[string]string{
@@ -298,6 +314,19 @@ func TestLoadingGoesOnForTheNextAttempt(t *testing.T) {
 	require.Equal(t, 1, f.downloads)
 }
 
+func TestOnlyTheOldestUnusedSessionGoesOnLoading(t *testing.T) {
+	f := newFixture(t)
+	f.hold = make(chan struct{})
+	defer close(f.hold)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, name := range []string{"a", "b", "c", "a", "b"} {
+		require.Error(t, f.Ready(ctx, requestOf(tenant.Default, Step{Tables: []task.Table{{Name: name}}})))
+		require.Len(t, f.sessions(), 1)
+		require.Equal(t, 1, f.sessions()[0].number)
+	}
+}
+
 func TestUnusedTablesAreDropped(t *testing.T) {
 	f := newFixture(t)
 	f.pool.limits.IdleSessions = 1
@@ -355,7 +384,7 @@ func TestIsProse(t *testing.T) {
 
 func TestLiteralSurvivesRendering(t *testing.T) {
 	const query = `SELECT '{{ .prompt }}', '{{{', '}}'`
-	record := task.Record{Spec: &task.Spec{ID: "a", DataURL: salesURL, Steps: []task.TaskStep{{Tool: &Step{Query: Literal(query)}}}}}
+	record := task.Record{Spec: &task.Spec{ID: "a", DataURL: salesURL, Steps: []task.TaskStep{{Tool: &Step{Query: task.Literal(query)}}}}}
 	ask, err := record.Ask(nil)
 	require.NoError(t, err)
 	require.Equal(t, query, ask.Tool.Args.(*call).Query)

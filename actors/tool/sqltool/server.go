@@ -15,6 +15,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/format/child"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
+	"github.com/open-autoglm/autoglm/actors/format/tablefile/isolated"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tool/sqltool/typed"
 )
@@ -138,7 +139,7 @@ func (s *server) read(f *memoryFile) (*typed.Table, TableInfo, error) {
 		return nil, info, notATable(name, "it is empty")
 	}
 	source, err := tablefile.OpenFile(f, name, tablefile.Options{Sheet: t.Sheet, Encoding: t.Encoding, HeaderRow: t.HeaderRow,
-		PackedMax: workbookPackedMax, UnpackedMax: workbookUnpackedMax})
+		PackedMax: isolated.WorkbookPackedMax, UnpackedMax: isolated.WorkbookUnpackedMax})
 	if err != nil {
 		return nil, info, err
 	}
@@ -155,7 +156,7 @@ func (s *server) read(f *memoryFile) (*typed.Table, TableInfo, error) {
 		return nil, info, notATable(name, "it looks like plain text")
 	}
 	table := rows.Finish(names, typed.Options{DateOrder: t.DateOrder, Decimal: map[string]byte{"point": '.', "comma": ','}[t.Decimal],
-		StoredNumbers: !isText && t.BatchID == "", Semicolons: source.Separator() == ';'})
+		Semicolons: source.Separator() == ';'})
 	for _, text := range source.Notes {
 		info.Notes = append(info.Notes, Note{Code: typed.NoteFile, Text: text})
 	}
@@ -181,7 +182,7 @@ func (s *server) collect(source *tablefile.Source) (rows *typed.Builder, count i
 		case err != nil:
 			return nil, 0, err
 		}
-		rows.Add(row.Cells)
+		rows.Add(row.Cells, source.DecimalPoints(row)...)
 	}
 }
 

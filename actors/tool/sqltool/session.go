@@ -34,10 +34,11 @@ type session struct {
 	rows     int
 
 	// pool.mu guards these fields. The key does not change after loaded is closed.
-	key   string
-	users int
-	bytes int64 // of the database; 0 until it is loaded
-	idle  *time.Timer
+	number int // in the order of starting
+	key    string
+	users  int
+	bytes  int64 // of the database; 0 until it is loaded
+	idle   *time.Timer
 }
 
 func newSession(tenantName, key string, sources []source, l *limits) *session {

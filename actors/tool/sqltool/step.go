@@ -90,9 +90,6 @@ func Named(tables []task.Table) []task.Table {
 	return named
 }
 
-// Literal returns a template that gives exactly this query, for a query that is no template.
-func Literal(query string) string { return strings.ReplaceAll(query, "{{", `{{"{{"}}`) }
-
 // QuoteName returns the name of a table or a column as an identifier of SQL.
 func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 

@@ -15,6 +15,12 @@ const op = "sheet.process"
 // may be the machine and not the file, so the error is retryable.
 var ErrEnded = errors.New("the process that reads the table ended unexpectedly")
 
+// Limits of the workbooks that a node reads. A workbook is checked completely when it is opened.
+const (
+	WorkbookPackedMax   = 50e6  // bytes of a workbook
+	WorkbookUnpackedMax = 200e6 // bytes of the files in it
+)
+
 // Limits bound one child. Its input is the file and the added values.
 type Limits = child.Limits
 

@@ -121,3 +121,14 @@ func (r *Reader) Close() error {
 	}
 	return err
 }
+
+// IsText reports whether a column has texts or plain bytes. The values of partitions do not count,
+// because they have no type.
+func (r *Reader) IsText(column int) bool {
+	fields := r.table.fields()
+	if column >= len(fields) || fields[column].shape != shapeLeaf {
+		return false
+	}
+	n := fields[column]
+	return n.physical == typeByteArray && n.logical.kind != logicalDecimal && n.logical.kind != logicalJSON
+}

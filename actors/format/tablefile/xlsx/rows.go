@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -225,6 +226,11 @@ func (p *rowParser) width() int {
 		}
 	}
 	return 0
+}
+
+func (p *rowParser) isNumeric(column int) bool {
+	at, found := slices.BinarySearchFunc(p.cells, column, func(c cell, column int) int { return c.column - column })
+	return found && p.cells[at].numeric
 }
 
 // texts returns the texts of the current row by column.

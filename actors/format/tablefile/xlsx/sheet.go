@@ -42,8 +42,9 @@ type Sheet struct {
 
 // fill is the text of a range that is merged over rows.
 type fill struct {
-	text   string
-	bottom int
+	text    string
+	bottom  int
+	numeric bool
 }
 
 // Sheet checks the sheet at an index of b.Sheets, and reads it up to its header row.
@@ -102,6 +103,14 @@ func (s *Sheet) Next() (int, []string, error) {
 	return 0, nil, cmp.Or(s.book.partError(s.info.part, s.rows.err), io.EOF)
 }
 
+// IsNumeric reports whether a cell of the last row of Next is stored as a number or a date.
+func (s *Sheet) IsNumeric(column int) bool {
+	if f, ok := s.fills[column]; ok {
+		return f.numeric
+	}
+	return s.rows.isNumeric(column)
+}
+
 // GuessedHeader returns the likely header of the sheet at an index, from its first rows alone. It
 // returns nil if the sheet cannot be read.
 func (b *Book) GuessedHeader(index int) []string {
@@ -130,7 +139,7 @@ func (s *Sheet) filledRow() []string {
 	texts := p.texts()
 	for ; s.nextFill < len(s.merges) && s.merges[s.nextFill].top <= p.number; s.nextFill++ {
 		if m := s.merges[s.nextFill]; m.top == p.number && m.bottom > m.top && m.left < len(texts) && texts[m.left] != "" {
-			s.fills[m.left] = fill{texts[m.left], m.bottom}
+			s.fills[m.left] = fill{texts[m.left], m.bottom, s.rows.isNumeric(m.left)}
 		}
 	}
 	if len(texts) == 0 {

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 )
 
 const examplesMax = 3
@@ -16,21 +15,50 @@ const examplesMax = 3
 // column holds the cells of a column, and what they mean.
 type column struct {
 	dictionary
-	cells  []uint32 // the code of each row
-	counts []int32  // for each code, its rows that are not left out
-	hint   nameHint
+	cells   []uint32 // the code of each row
+	counts  []int32  // for each code, its rows that are not left out
+	origins []origin // for each code
+	hint    nameHint
 
-	// The format follows from the cells of this column alone, in survey.
-	isNumber, isDate bool
-	decimal          byte   // 0: no cell tells it
-	order            string // empty: no cell tells it
-	orderGuess       string // what the cells suggest if none tells the order
-	mixed            bool   // Cells tell different separators or orders.
+	format
 
 	// The rest is set by read.
 	info   ColumnInfo
 	values []float64 // for each code of a column that is no text: a number, Unix milliseconds or NaN
 	notes  []Note
+}
+
+// format is what survey concludes from the cells of one column alone.
+type format struct {
+	isNumber, isDate bool
+	mixedTypes       Note // of a text whose cells are mostly numbers or dates
+
+	decimal      byte // 0: the cells do not tell it
+	decimalGuess byte // what the cells suggest if they do not tell it
+	doubtful     bool // Cells tell different separators, or very few tell one.
+
+	order      string   // dmy or mdy; empty: the cells do not tell it
+	orderGuess string   // what the cells suggest; it takes precedence over order
+	rivals     []string // the orders that remain possible
+}
+
+// origin tells how the file stores a text. Different rows can store it in different ways.
+type origin uint8
+
+const (
+	asText origin = 1 << iota
+	asNumber
+)
+
+func (c *column) add(code uint32, isNumber bool) {
+	for c.cells = append(c.cells, code); len(c.origins) <= int(code); {
+		c.origins = append(c.origins, 0)
+	}
+	if isNumber {
+		c.origins[code] |= asNumber
+	} else {
+		c.origins[code] |= asText
+	}
 }
 
 // cell is a distinct text of a column.
@@ -67,53 +95,56 @@ func enough(readable, unreadable int) bool {
 
 // survey decides the type and the format of the column.
 func (c *column) survey() {
-	c.isNumber, c.isDate, c.decimal, c.order, c.orderGuess, c.mixed = false, false, 0, "", "", false
+	c.format = format{}
 	if !c.hint.code {
 		c.isDate = c.surveyDates()
 		c.isNumber = !c.isDate && c.surveyNumbers()
 	}
 }
 
-// hopeless tells whether a survey can stop early.
-func (c *column) hopeless(unreadable int) bool { return !enough(len(c.cells)-unreadable, unreadable) }
+// nearlyAll tells whether a part is nine tenths of the whole.
+func nearlyAll(part, whole int) bool { return 10*part >= 9*whole }
+
+// hopeless tells whether a survey can stop early, because most rows cannot be readable.
+func (c *column) hopeless(unreadable int) bool { return 2*unreadable >= len(c.cells) }
 
 func (c *column) surveyNumbers() bool {
-	var readable, unreadable, points, commas, formatted, codeRows, codes int
+	var readable, formatted, codeRows, codes int
+	var votes separatorVotes
+	others, hasCode := Note{Code: NoteMixedTypes, Assumed: string(Number)}, false
 	for x := range c.present() {
 		n, ok := parseNumeral(x.text)
 		if ok && (n.isCode() || x.text[0] == '+' && len(x.text) > 10 && allDigits(x.text[1:])) {
-			return false
+			ok, hasCode = false, true
 		}
 		point, comma := n.separators()
 		if !ok || !point && !comma && !n.fits('.') {
 			if looksLikeCode(x.text) {
 				codes, codeRows = codes+1, codeRows+x.rows
 			}
-			if unreadable += x.rows; c.hopeless(unreadable) {
+			if c.count(&others, x); c.hopeless(others.Count) {
 				return false
 			}
 			continue
 		}
-		readable += x.rows
-		switch {
-		case point && !comma:
-			points += x.rows
-		case comma && !point:
-			commas += x.rows
+		if readable += x.rows; c.origins[x.code] == asText {
+			votes.add(n.digits, point, comma, x.rows)
 		}
 		if point || comma || n.unit != "" {
 			formatted++
 		}
 	}
-	// Whole numbers beside cells like C536379 are identifiers.
-	if formatted == 0 && (c.hint.id && unreadable > 0 || codes > 1 && 200*codeRows >= readable) || !enough(readable, unreadable) {
+	// Whole numbers beside cells like 007 or C536379 are identifiers.
+	if formatted == 0 && (hasCode || c.hint.id && others.Count > 0 || codes > 1 && 200*codeRows >= readable) {
 		return false
 	}
-	if c.mixed = points > 0 && commas > 0; commas > points {
-		c.decimal = ','
-	} else if points > 0 {
-		c.decimal = '.'
+	if hasCode || !enough(readable, others.Count) {
+		if readable > others.Count {
+			c.mixedTypes = others
+		}
+		return false
 	}
+	c.decimal, c.decimalGuess, c.doubtful = votes.decide()
 	return true
 }
 
@@ -121,8 +152,6 @@ func looksLikeCode(text string) bool {
 	return strings.ContainsFunc(text, isDigit) && strings.ContainsFunc(text, isLetter) &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !isDigit(r) && !isLetter(r) && r != '-' && r != '_' })
 }
-
-var orders = []string{mdy, dmy, ymd}
 
 // date reads a cell. serial tells that it is a serial number of Excel.
 func (c *column) date(text string) (d writtenDate, serial, ok bool) {
@@ -136,25 +165,13 @@ func (c *column) date(text string) (d writtenDate, serial, ok bool) {
 func isDecimal(text string) bool { return allDigits(strings.Replace(text, ".", "", 1)) }
 
 func (c *column) surveyDates() bool {
-	var readable, unreadable, serials, compact, open int
-	valid, firsts := map[string]int{}, map[string]int{} // rows without an order of their own, by order
-	dotted := false
+	var readable, serials, compact int
+	var votes orderVotes
+	others := Note{Code: NoteMixedTypes, Assumed: string(Date)}
 	for x := range c.present() {
 		d, serial, ok := c.date(x.text)
-		fits := false
-		for _, order := range orders {
-			if !ok || fits && d.order != "" {
-				break
-			}
-			t, isValid := d.time(order)
-			if fits = fits || isValid; isValid && d.order == "" {
-				if valid[order] += x.rows; t.Day() == 1 {
-					firsts[order] += x.rows
-				}
-			}
-		}
-		if !fits {
-			if unreadable += x.rows; c.hopeless(unreadable) {
+		if !ok || !votes.add(d, x.rows) {
+			if c.count(&others, x); c.hopeless(others.Count) {
 				return false
 			}
 			continue
@@ -162,47 +179,29 @@ func (c *column) surveyDates() bool {
 		switch readable += x.rows; {
 		case serial:
 			serials += x.rows
-		case d.order == "":
-			open, dotted = open+x.rows, dotted || d.dotted
 		case allDigits(x.text):
 			compact += x.rows
 		}
 	}
-	// Without a hint, 45000 and 20250304 are more often numbers.
-	if !enough(readable, unreadable) || !c.hint.date && 2*serials > readable ||
-		!c.hint.period && compact == readable && (unreadable > 0 || c.hint.id) {
+	if !enough(readable, others.Count) {
+		if readable-serials-compact > others.Count {
+			c.mixedTypes = others
+		}
 		return false
 	}
-	if open > 0 {
-		c.chooseOrder(open, valid, firsts, dotted)
+	// Without a hint, 45000 and 20250304 are more often numbers.
+	if !c.hint.date && 2*serials > readable || !c.hint.period && compact == readable && (others.Count > 0 || c.hint.id) {
+		return false
 	}
+	c.order, c.orderGuess, c.rivals = votes.decide(c.hint.chinese)
 	return true
-}
-
-// chooseOrder uses, for each order, the number of valid rows and of those on the first of a month.
-func (c *column) chooseOrder(rows int, valid, firsts map[string]int, dotted bool) {
-	most := max(valid[dmy], valid[mdy])
-	c.mixed = max(most, valid[ymd]) < rows
-	switch {
-	case valid[ymd] > most:
-		c.order = ymd
-	case valid[ymd] == most && c.hint.chinese:
-		c.orderGuess = ymd
-	case valid[dmy] > valid[mdy]:
-		c.order = dmy
-	case valid[mdy] > valid[dmy]:
-		c.order = mdy
-	case dotted, firsts[dmy] == rows && firsts[mdy] < rows:
-		c.orderGuess = dmy
-	case firsts[mdy] == rows && firsts[dmy] < rows:
-		c.orderGuess = mdy
-	}
 }
 
 // read computes the values. The conventions decide what the cells of the column leave open.
 func (c *column) read(v conventions) {
 	c.info, c.values, c.notes = ColumnInfo{Name: c.info.Name, Type: Text}, nil, nil
 	if !c.isNumber && !c.isDate {
+		c.note(c.mixedTypes, "all values are read as text, because some are not of the type %s", c.mixedTypes.Assumed)
 		return
 	}
 	c.values = slices.Repeat([]float64{math.NaN()}, c.size())
@@ -221,7 +220,7 @@ func (c *column) read(v conventions) {
 }
 
 func (c *column) readNumbers(v conventions) {
-	decimal := cmp.Or(v.givenDecimal, c.decimal, v.decimal)
+	decimal := cmp.Or(v.givenDecimal, c.decimal, v.decimal, c.decimalGuess, '.')
 	ambiguous := Note{Code: NoteAmbiguousNumbers, Assumed: string(decimal)}
 	units := map[string]bool{}
 	c.info.Type = Integer
@@ -231,16 +230,16 @@ func (c *column) readNumbers(v conventions) {
 			continue
 		}
 		point, comma := n.separators()
-		stored := v.storedNumbers && c.decimal != ',' && isDecimal(n.digits)
-		preferred := decimal
-		if stored {
+		preferred, origin := decimal, c.origins[x.code]
+		if origin&asNumber != 0 {
 			preferred = '.'
 		}
 		value, places, ok := n.value(preferred)
 		if !ok {
 			continue
 		}
-		if point && comma && !stored && v.givenDecimal == 0 && (c.decimal == 0 || c.mixed) {
+		guessed := v.givenDecimal == 0 && (c.decimal == 0 || c.doubtful)
+		if point && comma && origin&asText != 0 && (guessed || preferred != decimal) {
 			c.count(&ambiguous, x)
 		}
 		c.values[x.code], c.info.Decimals = value, min(max(c.info.Decimals, places), digitsMax)
@@ -265,7 +264,7 @@ func (c *column) readNumbers(v conventions) {
 }
 
 func (c *column) readDates(v conventions) {
-	order := cmp.Or(v.givenOrder, c.order, c.orderGuess, v.order)
+	order := cmp.Or(v.givenOrder, c.orderGuess, c.order, v.order)
 	ambiguous, serials := Note{Code: NoteAmbiguousDates, Assumed: order}, Note{Code: NoteSerialDates}
 	precisions := map[string]bool{}
 	c.info.Type = Date
@@ -275,9 +274,9 @@ func (c *column) readDates(v conventions) {
 			continue
 		}
 		t, ok := d.time(order)
-		if d.order == "" && v.givenOrder == "" && (c.order == "" || c.mixed) {
+		if d.order == "" && v.givenOrder == "" {
 			var differs bool
-			if t, ok, differs = withOtherOrders(d, order); differs {
+			if t, ok, differs = withRivals(d, order, c.rivals); differs {
 				c.count(&ambiguous, x)
 			}
 		}
@@ -299,19 +298,6 @@ func (c *column) readDates(v conventions) {
 	c.note(ambiguous, "dates can be read in two ways, and are read as %s",
 		map[string]string{dmy: "day, month, year", mdy: "month, day, year", ymd: "year, month, day"}[order])
 	c.note(serials, "numbers are read as dates of Excel")
-}
-
-// withOtherOrders returns the date in the preferred order, or else in another one. differs tells
-// that another order gives another date.
-func withOtherOrders(d writtenDate, preferred string) (t time.Time, ok, differs bool) {
-	for _, order := range []string{preferred, dmy, mdy} {
-		if other, valid := d.time(order); valid && !ok {
-			t, ok = other, true
-		} else if valid && !other.Equal(t) {
-			differs = true
-		}
-	}
-	return t, ok, differs
 }
 
 // count adds a cell to a note.

@@ -87,6 +87,12 @@ const (
 	NoteMixedUnits = "mixed_currencies"
 	// NoteTotals: Count rows of totals are left out. Examples are their labels, if they have any.
 	NoteTotals = "total_rows"
+	// NoteKeptTotals: Count rows have a label like that of totals, but are kept as data.
+	// Examples are the labels.
+	NoteKeptTotals = "kept_total_rows"
+	// NoteMixedTypes: Column is a text, although most cells have the type Assumed, number or date.
+	// Count cells do not have it.
+	NoteMixedTypes = "mixed_types"
 	// NoteRepeatedHeaders: Count rows that repeat the header are left out.
 	NoteRepeatedHeaders = "repeated_headers"
 	// NoteUnits: the first row has no values, but at most units, and is left out.

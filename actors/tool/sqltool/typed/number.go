@@ -42,8 +42,9 @@ type numeral struct {
 // parseNumeral splits a folded text into the sign, the digits and the unit.
 func parseNumeral(text string) (n numeral, ok bool) {
 	first, last := strings.IndexFunc(text, isDigit), strings.LastIndexFunc(text, isDigit)
-	if first < 0 {
-		return n, false
+	if first < 0 { // The accounting format of Excel shows 0 as "$ -" or "- €".
+		symbol := strings.Trim(text, "-— ")
+		return numeral{digits: "0", unit: currencies[symbol]}, currencies[symbol] != "" && strings.ContainsAny(text, "-—")
 	}
 	if first > 0 && text[first-1] == '.' && (first == 1 || !isLetter(rune(text[first-2]))) {
 		first--

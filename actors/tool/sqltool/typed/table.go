@@ -16,15 +16,13 @@ type Options struct {
 	DateOrder string // dmy or mdy; empty: it is guessed
 	Decimal   byte   // '.' or ','; 0: it is guessed
 
-	StoredNumbers bool // The format stores numbers, so 1.234 has a decimal point.
-	Semicolons    bool // Cells are separated by semicolons, as is usual with a decimal comma.
+	Semicolons bool // Cells are separated by semicolons, as is usual with a decimal comma.
 }
 
 // conventions decide about the cells that can be read in two ways.
 type conventions struct {
 	givenOrder, order     string
-	givenDecimal, decimal byte
-	storedNumbers         bool
+	givenDecimal, decimal byte // decimal is 0 if nothing in the table suggests one
 }
 
 // Builder collects the rows of a table. The zero value has no rows.
@@ -33,15 +31,16 @@ type Builder struct {
 	rows    int
 }
 
-// Add adds a row. It may have more or fewer cells than earlier rows.
-func (b *Builder) Add(cells []string) {
+// Add adds a row. It may have more or fewer cells than earlier rows. numbers tells which cells
+// the file stores as numbers, so that 1.234 has a decimal point. It may be shorter than cells.
+func (b *Builder) Add(cells []string, numbers ...bool) {
 	b.widen(len(cells))
 	for i, c := range b.columns {
 		var code uint32
 		if i < len(cells) {
 			code = c.code(strings.TrimSpace(cells[i]))
 		}
-		c.cells = append(c.cells, code)
+		c.add(code, i < len(numbers) && numbers[i])
 	}
 	b.rows++
 }
@@ -117,17 +116,20 @@ func (t *Table) dropRemarks(names []string) {
 
 // dropTotals leaves out the rows of totals, and infers the columns from the remaining rows.
 func (t *Table) dropTotals(o Options) {
-	candidates := t.candidates()
+	kept := Note{Code: NoteKeptTotals}
+	candidates := t.candidates(&kept)
 	t.infer(o, candidates) // A label in a column of numbers or dates must not make it a text.
 	note := Note{Code: NoteTotals}
-	for _, total := range t.findTotals(candidates) {
+	for _, total := range t.findTotals(candidates, &kept) {
 		example := ""
 		if l := total.label; l != nil {
 			example = l.column.text(l.code)
 		}
 		t.drop(total.row, &note, example)
 	}
-	if t.Notes = appendNote(t.Notes, note, "Rows of totals are left out"); note.Count+len(candidates) > 0 {
+	t.Notes = appendNote(t.Notes, note, "Rows of totals are left out")
+	t.Notes = appendNote(t.Notes, kept, "Rows that may be totals are kept as data")
+	if note.Count+len(candidates) > 0 {
 		t.infer(o, nil)
 	}
 }
@@ -145,7 +147,7 @@ func (t *Table) infer(o Options, labelled []candidate) {
 	for _, c := range labelled {
 		c.label.column.counts[c.label.code] = 0
 	}
-	v := conventions{givenOrder: o.DateOrder, givenDecimal: o.Decimal, storedNumbers: o.StoredNumbers}
+	v := conventions{givenOrder: o.DateOrder, givenDecimal: o.Decimal}
 	european := o.Semicolons
 	for _, c := range t.columns {
 		c.survey()
@@ -155,7 +157,7 @@ func (t *Table) infer(o Options, labelled []candidate) {
 	if european {
 		v.order, v.decimal = cmp.Or(v.order, dmy), cmp.Or(v.decimal, ',')
 	}
-	v.order, v.decimal = cmp.Or(v.order, mdy), cmp.Or(v.decimal, '.')
+	v.order = cmp.Or(v.order, mdy)
 	for _, c := range t.columns {
 		c.read(v)
 	}

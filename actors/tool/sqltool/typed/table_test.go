@@ -2,6 +2,7 @@ package typed
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,11 +12,17 @@ import (
 )
 
 // tableOf builds a table from rows that are separated by " / ", with cells that are separated by |.
+// A cell that starts with = is stored as a number.
 func tableOf(text string, o Options) *Table {
 	lines := strings.Split(text, " / ")
 	var b Builder
 	for _, line := range lines[1:] {
-		b.Add(strings.Split(line, "|"))
+		cells := strings.Split(line, "|")
+		numbers := make([]bool, len(cells))
+		for i := range cells {
+			cells[i], numbers[i] = strings.CutPrefix(cells[i], "=")
+		}
+		b.Add(cells, numbers...)
 	}
 	return b.Finish(strings.Split(lines[0], "|"), o)
 }
@@ -101,12 +108,80 @@ func TestColumns(t *testing.T) {
 	}
 }
 
+func TestGuessesAreNoted(t *testing.T) {
+	many := func(cell string) string { return "x" + strings.Repeat(" / "+cell, 60) }
+	for _, c := range []struct {
+		table       string
+		decimal     byte
+		last, notes string // last has the values of the last rows
+	}{
+		{"x / 16.03.25 / 17.03.25 / 18.04.25 / 30.02.25 / 15.03.25", 0, "<nil>; 2025-03-15", "ambiguous_dates:dmy unreadable_cells:date"},
+		{"x / 25/03/04 / 25/03/17 / 25/03/28", 0, "2025-03-28", "ambiguous_dates:ymd"},
+		{"x / 25/03/04 / 25/03/17 / 25/03/28 / 25/02/30", 0, "2025-03-28; <nil>", "ambiguous_dates:ymd unreadable_cells:date"},
+		{"x / 01.01.20 / 01.01.22 / 01.01.24", 0, "2024-01-01", "ambiguous_dates:dmy"},
+		{"x / 31.12.20 / 31.12.22 / 31.12.24", 0, "2024-12-31", "ambiguous_dates:dmy"},
+		{"x / 03/14/25 / 03/04/25 / 03/28/25", 0, "2025-03-04; 2025-03-28", ""},
+		{"x / 98/03/04 / 99/05/06", 0, "1999-05-06", ""},
+		{"x|y / 3/4/2025|98/03/04", 0, "2025-03-04", "ambiguous_dates:mdy"},
+		{many("01/02/2025") + " / 01/13/2025 / 01/03/2025", 0, "2025-03-01", "ambiguous_dates:dmy"},
+
+		{many("1,200") + " / 12,00", 0, "1200; 12", "ambiguous_numbers:."},
+		{many("1.200") + " / 12.5", 0, "1200; 12.5", "ambiguous_numbers:,"},
+		{many("1.234") + " / 0.125", 0, "1.234; 0.125", "ambiguous_numbers:."},
+		{many("1,200") + " / 12.5", 0, "1200; 12.5", "ambiguous_numbers:."},
+		{many("1,200") + " / 1,200,000", 0, "1200; 1200000", ""},
+		{many("1,200") + " / 12,00", ',', "1.2; 12", ""},
+		{"x / 1.231 / 1.232 / 1.233 / 1.234 / 1.235 / 12.5", 0, "1.235; 12.5", "ambiguous_numbers:."},
+
+		{"x / =1.234 / 1.200 / =12.5", ',', "1.234; 1200; 12.5", ""},
+		{"x / =1.234 / 1.200 / 12,5", 0, "1.234; 1200; 12.5", ""},
+		{"x / =1.234 / =5", 0, "1.234; 5", ""},
+		{"x / =1.234 / 1.234", ',', "1.234; 1.234", "ambiguous_numbers:,"},
+
+		{"x / $5.50 / $ - / $-   / -", 0, "5.5; 0; 0; <nil>", ""},
+		{"x / 5,50 € / - € / –\u00a0€ / EUR —", 0, "5.5; 0; 0; 0", ""},
+		{"x / a / b / 1 / 2 / 3", 0, "3", "mixed_types:number"},
+		{"x / 1.5 / 2.5 / 3.5 / 4.5 / 012", 0, "012", "mixed_types:number"},
+		{"x / soon / later / 2025-01-01 / 2025-01-02 / 2025-01-03", 0, "2025-01-03", "mixed_types:date"},
+	} {
+		table := tableOf(c.table, Options{Decimal: c.decimal})
+		values := valuesOf(table, 0)
+		assert.True(t, strings.HasSuffix("; "+values, "; "+c.last), "%s: %s", c.table, values)
+		assert.Equal(t, c.notes, strings.TrimSpace(strings.Replace(codesOf(table), NoteDuplicates, "", 1)), c.table)
+	}
+}
+
+func TestDoubtfulTotals(t *testing.T) {
+	const dropped, kept, both = NoteTotals, NoteKeptTotals, NoteTotals + " " + NoteKeptTotals
+	for _, c := range []struct{ table, rows, notes string }{
+		{"name|n / a|12 / b|13 / c|14 / 华东小计|40 / d|1 / e|2 / 华北小计|3", "1; 2; 3; 5; 6", dropped},
+		{"name|n / a|1 / b|2 / East subtotal|9 / East 合计|9", "1; 2", dropped},
+		{"name|n / 华东合计|5 / 华北合计|6 / 华南合计|7 / 总计|18", "1; 2; 3", both},
+		{"r|p|n / N|a|12 / N|b|13 / N|c|14 / N Total||40", "1; 2; 3", dropped},
+		{"r|p|n / N|a|1 / N|b|2 / N Total||9 / S|a|4 / S|b|1 / S Total||5", "1; 2; 3; 4; 5", both},
+		{"name|n / a|1 / b|2 / Gesamtbetrag|3", "1; 2", dropped},
+		{"name|n / a|1 / b|2 / Gesamtumsatz|4", "1; 2", dropped},
+		{"name|n / a|1 / b|2 / 总金额|3 / 本年累计|30", "1; 2", dropped},
+		{"name|n / a|1 / b|3 / Total|4 / Average|2", "1; 2", dropped},
+		{"name|city|n / a|x|1 / b|y|3 / 平均||7", "1; 2", dropped},
+		{"rating|n / Good|5 / Poor|3 / Average|9", "1; 2; 3", kept},
+		{"rating|n / Good|5 / Average|5 / Poor|3", "1; 2; 3", ""},
+		{"name|n / a|1 / b|2 / 总部|3 / Gesamtschule|6 / c|4", "1; 2; 3; 4; 5", ""},
+		{"name|n / a|1 / b|2 / Total|7 / c|3", "1; 2; 3; 4", kept},
+		{"land|sex|n / a|Insgesamt|1 / b|Insgesamt|2", "1; 2", ""},
+		{"sex|land|n / Insgesamt|a|1 / Insgesamt|b|2 / Insgesamt|Insgesamt|3", "1; 2", dropped},
+		{"sex|age|n / Insgesamt|young|1 / Insgesamt|old|2 / m|Insgesamt|2 / f|Insgesamt|1", "1; 2; 3; 4", kept},
+	} {
+		table := tableOf(c.table, Options{})
+		assert.Equal(t, []string{c.rows, c.notes}, []string{valuesOf(table, -1), codesOf(table)}, c.table)
+	}
+}
+
 func TestOptionsDecideWhatIsAmbiguous(t *testing.T) {
 	for o, want := range map[Options]string{
 		{}:                             "2025-03-04 1.234 ambiguous_dates:mdy ambiguous_numbers:.",
 		{Semicolons: true}:             "2025-04-03 1234 ambiguous_dates:dmy ambiguous_numbers:,",
 		{DateOrder: dmy, Decimal: ','}: "2025-04-03 1234 ",
-		{StoredNumbers: true}:          "2025-03-04 1.234 ambiguous_dates:mdy",
 	} {
 		table := tableOf("a|b / 3/4/2025|1.234", o)
 		assert.Equal(t, want, valuesOf(table, 0)+" "+valuesOf(table, 1)+" "+codesOf(table))
@@ -120,7 +195,7 @@ func TestTheLastRowDecidesToo(t *testing.T) {
 	}
 	b.Add([]string{"0.5", "13/1/2025", "01067", "late"})
 	table := b.Finish([]string{"a", "b", "c", "d"}, Options{})
-	require.Empty(t, table.Notes)
+	require.Equal(t, "ambiguous_dates:dmy", codesOf(table))
 	require.Equal(t, []any{Number, 3001, "2025-11-12", Text, 3000},
 		[]any{table.Columns[0].Type, table.Columns[0].Distinct, table.Columns[1].Max, table.Columns[2].Type, table.Columns[3].Missing})
 }
@@ -152,7 +227,7 @@ func TestTotals(t *testing.T) {
 	} {
 		table := tableOf(text, Options{})
 		assert.Equal(t, kept, valuesOf(table, -1), text)
-		noted := strings.TrimSuffix(codesOf(table), NoteDuplicates) != ""
+		noted := slices.ContainsFunc(table.Notes, func(n Note) bool { return n.Code != NoteDuplicates && n.Code != NoteKeptTotals })
 		assert.Equal(t, table.Rows < strings.Count(text, " / "), noted, text)
 	}
 }

@@ -12,13 +12,17 @@ type labelKind uint8
 
 const (
 	partialLabel labelKind = iota + 1 // "North total", but also "Total Energies"
+	meanLabel                         // "Average" can also be a rating.
 	plainLabel                        // "Total" can also be a name or a category.
+	groupLabel                        // "North subtotal" is data only in a list of such rows.
 	sureLabel
 )
 
 var (
-	plainLabels = set("total|totals|sum|totale|totaal|gesamt|overall|总额|总数|汇总|计")
-	sureLabels  = set("grandtotal|subtotal|subtotals|summe|gesamtsumme|zwischensumme|insgesamt|gesamtergebnis|totalgénéral|" +
+	plainLabels = set("total|totals|sum|totale|totaal|gesamt|overall|总额|总数|汇总|计|gesamtbetrag|gesamtumsatz|" +
+		"gesamtkosten|gesamtwert|gesamtmenge|endsumme|总金额|总销售额|总和|累计|本年累计|本月累计|本期累计")
+	meanLabels = set("average|averages|avg|mean|durchschnitt|mittelwert|moyenne|promedio|平均|平均值|平均数|均值")
+	sureLabels = set("grandtotal|subtotal|subtotals|summe|gesamtsumme|zwischensumme|insgesamt|gesamtergebnis|totalgénéral|" +
 		"soustotal|totalgeneral|итого|всего|합계|소계|合计|总计|小计|共计|总合计|合計|總計|小計|総計")
 	sureEnds     = []string{"合计", "总计", "小计", "合計", "總計", "小計", "subtotal", "zwischensumme"}
 	partialWords = set("total|totals|summe|gesamt|ergebnis|汇总|итого")
@@ -42,16 +46,21 @@ func labelOf(text string) (kind labelKind, rest []string) {
 		return plainLabel, nil
 	case sureLabels[joined]:
 		return sureLabel, nil
+	case meanLabels[joined]:
+		return meanLabel, nil
+	case slices.ContainsFunc(sureEnds, func(end string) bool { return strings.HasSuffix(joined, end) }):
+		return groupLabel, nil
 	case last < 0:
 	case partialWords[words[0]]:
 		return partialLabel, words[1:]
 	case partialWords[words[last]]:
 		return partialLabel, words[:last]
 	}
-	for _, end := range sureEnds {
-		if strings.HasSuffix(joined, end) || strings.HasPrefix(joined, end) {
-			return partialLabel, nil
-		}
+	switch {
+	case slices.ContainsFunc(sureEnds, func(end string) bool { return strings.HasPrefix(joined, end) }), strings.HasSuffix(joined, "累计"):
+		return partialLabel, nil
+	case strings.HasPrefix(joined, "gesamt"), strings.HasPrefix(joined, "总"): // also Gesamtschule and 总部
+		return partialLabel, words
 	}
 	return 0, nil
 }
@@ -72,14 +81,30 @@ type candidate struct {
 	label *label
 }
 
-// candidates finds the rows with a label. Each gets its surest label.
-func (t *Table) candidates() []candidate {
+// candidates finds the rows with a label. Each gets its surest label. A label in nearly
+// every row, like "Insgesamt" in official statistics, marks no totals. It is added to kept unless
+// it is in every row.
+func (t *Table) candidates(kept *Note) []candidate {
 	found := map[int]*label{}
 	for _, c := range t.columns {
 		labels := map[uint32]*label{}
 		for code := uint32(1); int(code) < c.size(); code++ {
 			if kind, rest := labelOf(c.text(code)); kind != 0 {
 				labels[code] = &label{column: c, code: code, kind: kind, rest: rest}
+			}
+		}
+		rows := map[uint32]int{}
+		for row := 0; len(labels) > 0 && row < t.read; row++ {
+			if code := c.cells[row]; labels[code] != nil && !t.dropped[row] {
+				rows[code]++
+			}
+		}
+		for code, n := range rows {
+			if nearlyAll(n, t.Rows) {
+				if n < t.Rows && labels[code].kind >= plainLabel {
+					kept.add(c.text(code), n)
+				}
+				delete(labels, code)
 			}
 		}
 		for row := 0; len(labels) > 0 && row < t.read; row++ {
@@ -108,13 +133,15 @@ type totalsFinder struct {
 	*Table
 	numbers []*column
 	last    int // the last row that is not dropped
+	tail    int // the first of the labelled rows that end the table
 }
 
 // levelsMax is the number of earlier totals from which a sum can start.
 const levelsMax = 64
 
-// findTotals returns the rows of totals. The label of an unlabelled last row is nil.
-func (t *Table) findTotals(candidates []candidate) []candidate {
+// findTotals returns the rows of totals. The label of an unlabelled last row is nil. It adds the
+// doubtful rows that remain to kept.
+func (t *Table) findTotals(candidates []candidate, kept *Note) []candidate {
 	f := totalsFinder{Table: t, last: t.read - 1}
 	f.numbers = slices.DeleteFunc(slices.Clone(t.columns), func(c *column) bool { return !c.isNumber })
 	for f.last >= 0 && t.dropped[f.last] {
@@ -123,17 +150,32 @@ func (t *Table) findTotals(candidates []candidate) []candidate {
 	if len(f.numbers) == 0 || f.last < 1 {
 		return nil
 	}
+	f.tail = f.last + 1
+	for i := len(candidates) - 1; i >= 0 && candidates[i].row == f.tail-1; i-- {
+		f.tail--
+	}
 	totals := f.confirm(candidates)
 	for _, c := range totals {
 		c.label.confirmed++
 	}
 	// A text that is an ordinary value in most of its rows equals a sum only by chance.
-	ordinary := func(c candidate) bool { return 2*c.label.confirmed < c.label.rows }
+	ordinary := func(c candidate) bool { return c.label.rows > 1 && 2*c.label.confirmed < c.label.rows }
 	if slices.ContainsFunc(candidates, ordinary) {
 		totals = f.confirm(slices.DeleteFunc(slices.Clone(candidates), ordinary))
 	}
+	if nearlyAll(len(totals), t.Rows) { // The totals are the data of this table.
+		totals = nil
+	}
 	if f.endsWithUnlabelledTotal(totals) {
 		totals = append(totals, candidate{row: f.last})
+	}
+	rest := totals
+	for _, c := range candidates {
+		if len(rest) > 0 && rest[0].row == c.row {
+			rest = rest[1:]
+		} else if f.isKnown(c) || c.row >= f.tail && c.label.rows == 1 {
+			kept.add(c.label.column.text(c.label.code), 1)
+		}
 	}
 	return totals
 }
@@ -157,18 +199,25 @@ func (f *totalsFinder) confirm(candidates []candidate) (totals []candidate) {
 			}
 			blocks = append(blocks, f.sum(c.row+1, end, nil))
 		}
-		if f.isTotal(c, blocks) {
+		adjoins := func(j, distance int) bool {
+			return j >= 0 && j < len(candidates) && candidates[j].row == c.row+distance
+		}
+		inList := adjoins(i-1, -1) && (len(totals) == 0 || totals[len(totals)-1].row != c.row-1) || running.rows == 0 && adjoins(i+1, 1)
+		if f.isTotal(c, blocks, inList) {
 			totals, starts, next = append(totals, c), append(starts, running), c.row+1
-			if len(starts) > levelsMax {
-				starts = slices.Delete(starts, 1, 2)
-			}
+		} else if f.isKnown(c) { // A wrong subtotal must not hide the later ones.
+			starts = append(starts, running.plus(f.sum(c.row, c.row+1, nil), 1))
+		}
+		if len(starts) > levelsMax {
+			starts = slices.Delete(starts, 1, 2)
 		}
 	}
 	return totals
 }
 
-// isTotal decides about a labelled row. blocks are the sums that it could show.
-func (f *totalsFinder) isTotal(c candidate, blocks []sums) bool {
+// isTotal decides about a labelled row. blocks are the sums that it could show. inList tells that
+// it continues or starts a list of labelled rows without data above them.
+func (f *totalsFinder) isTotal(c candidate, blocks []sums, inList bool) bool {
 	numbers, others := f.filled(c.row, c.label.column)
 	otherColumns := len(f.columns) - len(f.numbers)
 	if !c.label.column.isNumber {
@@ -176,17 +225,18 @@ func (f *totalsFinder) isTotal(c candidate, blocks []sums) bool {
 	}
 	sparse := others < otherColumns
 	switch alone := others == 0; {
-	case c.label.kind == sureLabel:
+	case c.label.kind == sureLabel, c.label.kind == groupLabel && !inList:
 		return numbers > 0 || alone
-	case c.label.kind == plainLabel && alone && (sparse || c.row == f.last && c.label.rows == 1):
+	case c.label.kind == plainLabel && alone && (sparse || c.row >= f.tail && c.label.rows == 1):
 		return true
+	case c.label.kind == meanLabel:
+		return alone && sparse && c.row >= f.tail || slices.ContainsFunc(blocks, func(block sums) bool {
+			return block.rows > 1 && (sparse || c.row >= f.tail) && f.matches(c.row, block.mean(), true) > 0
+		})
 	}
-	namesGroup := f.namesGroup(c)
-	known := c.label.kind == plainLabel || namesGroup || !slices.ContainsFunc(c.label.rest, func(word string) bool {
-		return !genericWords[word] && !strings.ContainsFunc(word, isDigit)
-	})
+	namesGroup, known := f.namesGroup(c), f.isKnown(c)
 	return slices.ContainsFunc(blocks, func(block sums) bool {
-		matches := f.matches(c.row, block)
+		matches := f.matches(c.row, block, known)
 		switch {
 		case matches == 0, block.rows == 1 && !namesGroup && !(known && sparse):
 			return false
@@ -195,6 +245,13 @@ func (f *totalsFinder) isTotal(c candidate, blocks []sums) bool {
 		}
 		return (known || block.rows > 3) && (2*matches >= numbers || c.row == f.last)
 	})
+}
+
+// isKnown tells whether a label reads like one of totals, and not like a name or a rating.
+func (f *totalsFinder) isKnown(c candidate) bool {
+	return c.label.kind != meanLabel && (f.namesGroup(c) || !slices.ContainsFunc(c.label.rest, func(word string) bool {
+		return !genericWords[word] && !strings.ContainsFunc(word, isDigit)
+	}))
 }
 
 // namesGroup tells whether a label like "North total" contains a cell of the row above.
@@ -212,7 +269,7 @@ func (f *totalsFinder) endsWithUnlabelledTotal(totals []candidate) bool {
 		return false
 	}
 	all := f.sum(0, f.last, totals)
-	matches := f.matches(f.last, all)
+	matches := f.matches(f.last, all, false)
 	if numbers == len(f.columns) { // Not even an empty cell marks the row.
 		return all.rows > 2 && matches == numbers
 	}
@@ -262,11 +319,25 @@ func (s sums) plus(other sums, sign int) sums {
 	return result
 }
 
-// matches counts the numbers of a row that equal the sums of a block, apart from rounding.
-func (f *totalsFinder) matches(row int, block sums) (n int) {
+// mean returns a row with the means.
+func (s sums) mean() sums {
+	result := sums{1, slices.Clone(s.values)}
+	for i := range result.values {
+		result.values[i] /= float64(s.rows)
+	}
+	return result
+}
+
+// matches counts the numbers of a row that equal the sums of a block, apart from rounding. With a
+// known label, the rounding may be a larger share of the number.
+func (f *totalsFinder) matches(row int, block sums, known bool) (n int) {
+	share := 1e-3
+	if known {
+		share = 0.05
+	}
 	for i, c := range f.numbers {
 		v := c.values[c.cells[row]]
-		rounding := min(math.Pow10(-c.info.Decimals)*math.Sqrt(float64(block.rows)), 1e-3*math.Abs(v))
+		rounding := min(math.Pow10(-c.info.Decimals)*math.Sqrt(float64(block.rows)), share*math.Abs(v))
 		if v != 0 && math.Abs(v-block.values[i]) <= rounding+1e-9*math.Abs(v) {
 			n++
 		}
