@@ -163,6 +163,8 @@ func readAboutAnn(_ *http.Request, c *toolChat) map[string]any {
 	switch {
 	case strings.Contains(c.last(), "as JSON."):
 		return saying(`{"city":"Graz"}`)
+	case strings.Contains(c.last(), "Draft of the answer"):
+		return saying(`{"town":"Graz"}`)
 	case c.Messages[0].Role != "system": // the prompt before the steps
 		return saying("Ann Lee")
 	case len(c.Tools) > 0 && c.turn() == 1:
@@ -192,26 +194,26 @@ func TestQuestionsAboutACollection(t *testing.T) {
 	recipe := x.file("recipe.yaml", `questions:
 - {column: place, question: "Where was the builder of {Mill} born?", collection: mills}
 - {columns: "city: Graz|Linz", question: "Who of {Mill} was born in {place}?", collection: mills}
-- {column: looped, question: "Who built {Mill}?", steps: [{loop: {prompt: Where, tools: [{search: {collection: mills}}]}}]}
+- {columns: "town", question: "Who built {Mill}?", steps: [{loop: {prompt: Where, tools: [{search: {collection: mills}}]}}]}
 `)
 	requestsOfRun := func() int {
 		before, _ := m.requests()
 		out, _ := x.must(in, "--recipe", recipe)
-		require.Regexp(t, `^Mill,place,city,looped,place_sources,city_sources\n`+
+		require.Regexp(t, `^Mill,place,city,town,place_sources,city_sources\n`+
 			`Red Mill,Graz,Graz,Graz,Red Mill \(.*; Ann Lee .*,.*Ann Lee`, out)
 		after, _ := m.requests()
 		return len(after) - len(before)
 	}
-	require.Equal(t, 6, requestsOfRun())
+	require.Equal(t, 7, requestsOfRun())
 	require.Zero(t, requestsOfRun(), "the answers and their sources are cached")
 	mustCommandAt(t, url, "collection", "add", "mills", x.file("tea.txt", "Tea grows well."))
-	require.Equal(t, 6, requestsOfRun(), "the collection has changed")
+	require.Equal(t, 7, requestsOfRun(), "the collection has changed")
 	require.Zero(t, requestsOfRun())
 
 	other := newScriptedModel(t, readAboutAnn)
 	mustCommandAt(t, url, "model", "swap", "reader", "--url", other.url+"/v1")
 	m = other
-	require.Equal(t, 6, requestsOfRun(), "the model has changed")
+	require.Equal(t, 7, requestsOfRun(), "the model has changed")
 
 	out, _ = x.must(in, "--collection", "mills", "--ask", "Where was the builder of {Mill} born?", "--columns", "city: Graz|Linz")
 	require.Contains(t, out, "Mill,city,city_sources\nRed Mill,Graz,Red Mill (")

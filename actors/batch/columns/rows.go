@@ -103,10 +103,16 @@ func setFormat(s *task.Spec, format json.RawMessage) {
 	switch {
 	case last < 0 || s.Steps[last].Text != "": // A plain step has no format of its own.
 		s.Format = format
-	case s.Steps[last].Prompt != "" || s.Steps[last].Map != nil: // A tool has none either.
+	case s.Steps[last].Prompt != "" || s.Steps[last].Map != nil || isFlow(s.Steps[last].Tool): // Other tools have none either.
 		s.Steps = slices.Clone(s.Steps)
 		s.Steps[last].Format = format
 	}
+}
+
+// isFlow reports whether a model writes the output of a tool, as in a loop.
+func isFlow(t task.Tool) bool {
+	_, ok := t.(task.FlowTool)
+	return ok
 }
 
 // PromptOf returns the prompt of a task that Spec has made.

@@ -21,7 +21,8 @@ const argumentsMax = 16 << 10 // bytes of the arguments of one call
 const (
 	noParameters    = `{"type":"object","properties":{},"additionalProperties":false}`
 	anyParameters   = `{"type":"object"}`
-	queryParameters = `{"type":"object","properties":{"query":{"type":"string"}},"required":["query"],"additionalProperties":false}`
+	queryParameters = `{"type":"object","properties":{"query":{"type":"string","minLength":1}},` +
+		`"required":["query"],"additionalProperties":false}`
 )
 
 // parameters is the schema of the arguments of a function.

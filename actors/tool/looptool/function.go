@@ -206,6 +206,8 @@ func (f *function) present(r *flow.Result, limit int) string {
 		Rows      json.RawMessage `json:"rows"`
 	}
 	switch {
+	case r.Failure != nil && f.entry.SQL != nil: // The remedy lists the columns.
+		return clip("Error: "+r.Failure.Text(), limit)
 	case r.Failure != nil:
 		return clip("Error: "+r.Failure.Message, limit)
 	case f.entry.Search != nil && json.Unmarshal([]byte(r.Text), &found) == nil:

@@ -111,9 +111,7 @@ func (l *loop) ask(ctx context.Context, n int) (turn, error) {
 	if t := parseConstrained(result); len(t.calls) > 0 || t.text != "" {
 		return t, nil
 	}
-	if direct.text == "" {
-		l.warn("the model gave neither a valid tool call nor an answer, so it had to answer without further tool calls")
-	}
+	l.warn("the model gave no valid reply in the format for tool calls, so it had to answer without further tool calls")
 	return direct, nil
 }
 
