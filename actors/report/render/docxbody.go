@@ -104,7 +104,7 @@ func (w *word) paragraph(style string, spans paragraph) {
 		w.link(s.fact, "", s.text)
 	}
 	for _, fact := range spans.facts() {
-		w.link(&fact, "FactId", " "+fact.id)
+		w.link(&fact, "FactId", "\u00a0"+fact.id)
 	}
 	w.f(`</w:p>`)
 }

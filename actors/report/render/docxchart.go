@@ -67,6 +67,9 @@ func chartSpace(c chart) string {
 	w.f(`<c:valAx><c:axId val="2"/><c:scaling><c:orientation val="minMax"/>`)
 	low, high := c.limits()
 	margin := (high - low) / 6 // for the values at the ends of the bars
+	if direction == "bar" {
+		margin *= 2
+	}
 	if low < 0 {
 		low -= margin
 	}
@@ -117,8 +120,15 @@ func (w *markup) valueLabels(c chart) {
 	all := c.Kind == report.Bars || c.valuesFit(chartColumns)
 	w.f(`<c:dLbls>`)
 	for i, point := range c.Points {
+		marked := point.Partial && c.isLine() // LibreOffice ignores the colour of one point of a line.
 		if !all && i != lowest && i != highest {
-			continue
+			if !marked {
+				continue
+			}
+			point.Text = ""
+		}
+		if marked {
+			point.Text += "*"
 		}
 		position := "outEnd"
 		if c.isLine() {

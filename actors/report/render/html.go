@@ -83,7 +83,11 @@ func (p *page) html(w *markup, b block) {
 	case query:
 		w.f(`<pre>%s</pre>`, b)
 	case chart:
-		w.f(`<figure class="chart"><figcaption>%s</figcaption>`, b.Title)
+		if b.titled { // On paper, the heading can be on the previous page.
+			w.f(`<figure><figcaption class="print">%s</figcaption>`, b.Title)
+		} else {
+			w.f(`<figure><figcaption>%s</figcaption>`, b.Title)
+		}
 		if b.Kind == report.Bars {
 			w.ranking(b)
 		} else {
@@ -104,7 +108,7 @@ func (w *markup) htmlParagraph(tag string, spans paragraph) {
 		w.htmlSpan(s)
 	}
 	for _, fact := range spans.facts() { // On paper, only these ids lead to the queries.
-		w.f(`<sup> <a href="#%s" title="%s">%s</a></sup>`, fact.anchor, fact.title, fact.id)
+		w.f(`<sup>&nbsp;<a href="#%s" title="%s">%s</a></sup>`, fact.anchor, fact.title, fact.id)
 	}
 	w.f(`</%s>`, tag)
 }

@@ -49,6 +49,7 @@ type (
 		report.Chart
 		source   *factRef
 		repeated bool // The table of the section shows the same fact.
+		titled   bool // The heading of the section equals the title.
 	}
 	table struct {
 		header  []string
@@ -130,6 +131,7 @@ func (p *page) addSection(s report.Section) {
 	if s.Chart != nil {
 		c := chart{Chart: report.Chart{Kind: s.Chart.Kind, Title: inline(s.Chart.Title)}, source: p.ref(s.Chart.Fact)}
 		c.repeated = s.Table != nil && s.Table.Fact == s.Chart.Fact && len(s.Table.Rows) >= len(s.Chart.Points)
+		c.titled = s.Chart.Title == s.Heading
 		for _, point := range s.Chart.Points {
 			if math.Abs(point.Value) < 1e300 { // An axis for other values would overflow.
 				point.Label, point.Text = inline(point.Label), inline(point.Text)
