@@ -10,9 +10,10 @@ from .client import Client
 from .collection import AddedFiles, Passage, Passages
 from .errors import (AnswerWarning, ConflictError, Error, InvalidError, NotFoundError, QuestionsError, RefusedError,
                      TaskError, UnavailableError)
+from .report import Report
 from .result import CitedAnswer
 from .rows import Answers
 
 __all__ = ["AnswerWarning", "Answers", "AsyncClient", "Client", "ConflictError", "Error", "InvalidError",
            "NotFoundError", "QuestionsError", "RefusedError", "TaskError", "UnavailableError",
-           "AddedFiles", "CitedAnswer", "Passage", "Passages"]
+           "AddedFiles", "CitedAnswer", "Passage", "Passages", "Report"]

@@ -9,6 +9,7 @@ from typing import Any, Callable, Iterable, Mapping, Sequence, TypeVar, overload
 
 from .client import Client, Errors, FrameT, Path, Recipe
 from .collection import AddedFiles, Passages
+from .report import Report
 from .result import CitedAnswer
 from .rows import Answers
 
@@ -161,3 +162,16 @@ class AsyncClient:
     async def delete_collection(self, name: str) -> None:
         """See Client.delete_collection."""
         await self._run(Client.delete_collection, name)
+
+    async def report(self, data: Any, ask: str, **options: Any) -> Report:
+        """See Client.report. The first use of a format of the Report blocks while it is downloaded."""
+        return self._detached(await self._run(Client.report, data, ask, **options))
+
+    async def get_report(self, task_id: str, *, progress: bool = True) -> Report:
+        """See Client.get_report."""
+        return self._detached(await self._run(Client.get_report, task_id, progress=progress))
+
+    def _detached(self, report: Report) -> Report:
+        """Lets a report make requests after the call that returned it has ended."""
+        report._nodes = self._client._nodes
+        return report

@@ -19,6 +19,7 @@ from .errors import AnswerWarning, InvalidError, QuestionsError, TaskError
 from .job import MEMORY_MAX, Job
 from .nodes import from_environment
 from .outcome import Outcome
+from .report import Report, of_task, wait, write
 from .result import CitedAnswer, incomplete, summarise
 from .rows import Answers, Frame, Rows, Texts, read
 from .schema import Schema, schema_of
@@ -308,6 +309,39 @@ class Client:
     def delete_collection(self, name: str) -> None:
         """Deletes a collection with all its files."""
         self._nodes.call("DELETE", path_of(name))
+
+    def report(self, data: Any, ask: str, *, title: str | None = None, language: str | None = None,
+               date: str | None = None, measure: str | None = None, period: str | None = None,
+               start: str | None = None, end: str | None = None, by: str | None = None, value: str | None = None,
+               sheet: str | None = None, encoding: str | None = None, header_row: int | None = None,
+               date_order: str | None = None, model: str | None = None, progress: bool = True,
+               **fields: Any) -> Report:
+        """Writes a report about tables. Queries compute its numbers, and the model words its text.
+
+        data: a table of pandas, polars or pyarrow, a list of dicts, the path or the URL of a table file, or the id of
+            a table job. Several tables are a list of these, or a dict whose keys are their names.
+        ask: the request, like "Quarterly sales analysis".
+        date, measure, period: the column with dates, what to add up, and day, week, month, quarter or year.
+        start, end: the first and the last day of the rows to use, like "2025-01-01".
+        by: a column for whose values separate reports are written; see Report.parts. value selects one of them.
+        sheet, encoding, header_row, date_order: how each table is read.
+        fields: further fields of the task, like max_tokens or callback_url.
+
+        The task continues if Python is interrupted, and the same call again waits for it.
+        """
+        def given(**named: Any) -> dict[str, Any]:
+            return {name: item for name, item in named.items() if item is not None}
+        wish = given(title=title, language=language, date=date, measure=measure, period=period, by=by, value=value,
+                     **{"from": start, "to": end})
+        task = given(**fields, prompt=ask, model=model, report=wish)
+        options = given(sheet=sheet, encoding=encoding, header_row=header_row, date_order=date_order)
+        _check_json({"task": task, "options": options})
+        with Store(self._answers) as store:
+            return write(self._nodes, store, data, task, options, progress)
+
+    def get_report(self, task_id: str, *, progress: bool = True) -> Report:
+        """Waits for a task that was submitted elsewhere, for example by a schedule, and returns its report."""
+        return of_task(self._nodes, wait(self._nodes, task_id, progress))
 
     def _recipe(self, recipe: object) -> Mapping[str, Any]:
         if isinstance(recipe, os.PathLike) or isinstance(recipe, str) and not recipe:

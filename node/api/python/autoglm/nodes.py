@@ -137,6 +137,13 @@ class Nodes:
                 return None if response.status == 204 else json.load(response)
         return self._repeat(once)
 
+    def read(self, path: str) -> bytes:
+        """Returns the whole response to a GET."""
+        def once(base: str) -> bytes:
+            with self._open(base, "GET", path, None, {}, TIMEOUT) as response:
+                return bytes(response.read())
+        return self._repeat(once)
+
     def upload(self, filename: str, content: IO[bytes], key: str) -> Any:
         """Uploads a file for a batch. key is an idempotency key."""
         boundary = uuid.uuid4().hex

@@ -37,7 +37,12 @@ class Progress:
         if self._out is None or now < self._next and not last:
             return
         self._next = now + EVERY
-        text = describe(answered, failed, total, self.reused, now - self._began)
+        self.line(describe(answered, failed, total, self.reused, now - self._began), last)
+
+    def line(self, text: str, last: bool = False) -> None:
+        """Replaces the line."""
+        if self._out is None:
+            return
         self._out.write("\r" + text.ljust(self._width) + ("\n" if last else ""))
         self._out.flush()
         self._width = len(text)
