@@ -55,7 +55,7 @@ func TestOnlyTheOperatorSeesOtherTenants(t *testing.T) {
 		}
 	}
 	require.Subset(t, found, strings.Fields(`/v1/tasks /v1/tasks/{id} /v1/dead /v1/sources /v1/sources/{name} /v1/sinks /v1/sinks/{name}
-		/v1/quotas /v1/status /v1/config /v1/config/history /v1/config/events /v1/keys /v1/audit /metrics
+		/v1/quotas /v1/status /v1/config /v1/config/history /v1/config/events /v1/keys /v1/audit /metrics /v1/tasks/{id}/report
 		/v1/collections /v1/collections/{name} /v1/collections/{name}/files /v1/collections/{name}/search
 		/v1/schedules /v1/files/{id}/content /autoglm.actor.v1.ActorService/State /autoglm.actor.v1.ActorService/Watch`))
 
@@ -119,11 +119,15 @@ func seedTenant(l *locked, dir string) map[string][]string {
 	missing := httptest.NewServer(http.NotFoundHandler())
 	l.t.Cleanup(missing.Close)
 	prompt := map[string]any{"prompt": confidential}
+	table := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "a,b\nx,1\n") }))
+	l.t.Cleanup(table.Close)
 	l.ask(key, "POST", "/v1/tasks", []map[string]any{
 		{"task_id": "acmecorp-done", "prompt": confidential},
 		{"task_id": "acmecorp-waits", "prompt": confidential, "not_before": "2999-01-01T00:00:00Z"},
 		{"task_id": "acmecorp-fails", "prompt": confidential, "data_url": missing.URL},
+		{"task_id": "acmecorp-report", "prompt": confidential, "data_url": table.URL, "report": map[string]any{}},
 	}, 200)
+	require.Equal(l.t, true, l.ask(key, "GET", "/v1/tasks/acmecorp-report?wait=60s", nil, 200)["has_report"])
 	require.Equal(l.t, "completed", l.ask(key, "GET", "/v1/tasks/acmecorp-done?wait=60s", nil, 200)["state"])
 	require.Equal(l.t, "failed", l.ask(key, "GET", "/v1/tasks/acmecorp-fails?wait=60s", nil, 200)["state"])
 	batch := runBatch(l.t, l, "acmecorp", key)
@@ -140,7 +144,8 @@ func seedTenant(l *locked, dir string) map[string][]string {
 	l.ask(l.root, "PUT", "/v1/quotas/acmecorp", map[string]any{"hard": map[string]any{"running": 5}}, 200)
 	l.ask(l.root, "PATCH", "/v1/config", map[string]any{"set": map[string]any{"scheduling.weights": "acmecorp=3"}}, 200)
 	l.ask(l.root, "GET", "/v1/config?revision=1&wait=60s", nil, 200)
-	return map[string][]string{"tasks": {"acmecorp-done", "acmecorp-fails"}, "batches": {batch}, "files": {fileOf(l, key, 0)},
+	return map[string][]string{"tasks": {"acmecorp-done", "acmecorp-fails", "acmecorp-report"},
+		"batches": {batch}, "files": {fileOf(l, key, 0)},
 		"uploads": {upload}, "keys": {keyID}, "quotas": {"acmecorp"}}
 }
 

@@ -232,6 +232,11 @@ autoglm quota apply -f quotas.yaml`,
 autoglm quota delete acme`,
 	"quota list": `
 autoglm quota list`,
+	"report": `
+autoglm report sales.csv --ask 'Quarterly sales analysis' --out report.html
+autoglm report sales.xlsx --ask 'Sales by month' --measure 'price * quantity' --by region --out sales.docx
+autoglm report --job batch_1a2b --ask 'What do customers complain about?'
+autoglm report --task a1 --out report.html --out report.docx`,
 	"restore": `
 autoglm restore /backups/monday --data-dir restored
 autoglm restore 's3://my-bucket/autoglm/20270104T000002Z-k3x7qa?region=eu-central-1' --data-dir restored`,

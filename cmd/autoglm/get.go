@@ -132,6 +132,9 @@ func writeTask(app *cli.App, t *wire.Task, why string) error {
 		}
 	}
 	row("warning", t.Warning)
+	if t.HasReport {
+		row("report", "autoglm report --task "+t.ID+" --out report.html")
+	}
 	for k, v := range t.Metadata {
 		row("metadata."+k, v)
 	}

@@ -7,6 +7,7 @@
 //	task                           what happened to one, and why it waits
 //	dead                           those that failed, and trying them again
 //	results export                 what became of them, as JSONL, CSV or Parquet
+//	report                         a report about tables, as HTML, DOCX, Markdown or JSON
 //	schedule                       tasks that are submitted again and again
 //	sink                           where results are written to as they come
 //	source                         message brokers whose messages become tasks
@@ -72,7 +73,8 @@ func newRoot(app *cli.App) *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	group("tasks", newTable(app), newEval(app), newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app),
+	group("tasks", newTable(app), newEval(app), newReport(app),
+		newSubmit(app), newGet(app), newWatch(app), newCancel(app), newDelete(app), newList(app),
 		newTask(app), newDead(app), newResults(app), newExport(app), newBatch(app), newRecipe(app), newSchedule(app),
 		newCollection(app), newAsk(app), newSink(app), newSource(app))
 	group("node", newServe(app), newInit(app), newDev(app), newStatus(app), newDoctor(app), newConfig(app), newModel(app), newActor(app),

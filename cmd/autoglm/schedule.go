@@ -55,17 +55,19 @@ func newScheduleCreate(app *cli.App) *cobra.Command {
 	var file, prompt, steps, model, start, end string
 	var jitter time.Duration
 	var job scheduleJobFlags
+	var report *task.Report
 	cmd := &cobra.Command{
 		Use: "create NAME CRON", Short: "Create a schedule", Args: cobra.ExactArgs(2), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "CRON has five fields: minute, hour, day of month, month and day of week; or use @hourly, @daily, @weekly, @monthly or @yearly. Define the task\n" +
 			"with --prompt and --steps as in autoglm submit, or with --task as JSON for POST /v1/tasks. Or run a saved recipe\n" +
-			"on a table with --recipe and --input. Repeating the same command changes nothing.",
+			"on a table with --recipe and --input, or write a report about it with --report, --prompt and --input.\n" +
+			"Repeating the same command changes nothing.",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p.Name, p.Cron, p.Jitter = args[0], args[1], task.Duration(jitter)
-			if job != (scheduleJobFlags{}) {
+			if report == nil && job != (scheduleJobFlags{}) {
 				p.Job, err = job.read(file+prompt+steps+model != "")
-			} else {
-				p.Task, err = scheduledTask(app, file, prompt, steps, model)
+			} else if p.Task, err = scheduledTask(app, file, prompt, steps, model); err == nil && report != nil {
+				err = job.addReport(p.Task, report)
 			}
 			if err != nil {
 				return err
@@ -91,7 +93,8 @@ func newScheduleCreate(app *cli.App) *cobra.Command {
 	f.StringVar(&model, "model", "", "`model` of the task")
 	f.StringVar(&job.recipe, "recipe", "", "`name` of a saved recipe to run on the table of --input, instead of a task")
 	f.StringVar(&job.input, "input", "", "http(s) or file `URL` of the table, which each run downloads; or the id of an uploaded file")
-	f.StringVar(&job.callback, "callback-url", "", "with --recipe: `URL` that is notified when a job has ended")
+	f.StringVar(&job.callback, "callback-url", "", "with --recipe or --report: `URL` that is notified when a run has ended")
+	reportFlag(cmd, &report, "--input")
 	f.StringVar(&p.Zone, "zone", "", "IANA `name` of the time zone, like Europe/Berlin (default UTC)")
 	f.StringVar(&p.Overlap, "overlap", "", "if the previous task is still running: `skip` this run (the default), allow both, or queue one run")
 	f.StringVar(&p.CatchUp, "catch-up", "", "runs that were missed while no node was available: `once` (the default) for one run in total, skip, or all")
@@ -147,6 +150,9 @@ func taskShown(s *task.Spec) string {
 		text = string(s.Request)
 	}
 	text = cli.Cut(text, 100)
+	if s.Report != nil {
+		text = "report: " + text
+	}
 	n := len(s.Steps)
 	if n == 0 {
 		return text

@@ -32,7 +32,8 @@ type submitOptions struct {
 	dataURL, callbackURL      string
 	priority                  *task.Priority // nil: not given
 	parameters                parameterFlags
-	retry                     int // 0: not given
+	report                    *task.Report // nil: not given
+	retry                     int          // 0: not given
 	timeout                   time.Duration
 	metadata                  []string
 	steps                     string // file
@@ -109,6 +110,7 @@ func newSubmit(app *cli.App) *cobra.Command {
 	priorityFlag(cmd, &o.priority, "(default normal)")
 	f.IntVar(&o.retry, "retry", 0, "maximum number of attempts, including the first (default: the node's setting)")
 	o.parameters.add(cmd)
+	reportFlag(cmd, &o.report, "--data-url")
 	f.StringVar(&o.deadline, "deadline", "", "`time` by which the task must have ended, like 2026-01-02T15:04:05Z, or it fails; UTC if it has no time zone")
 	f.StringVar(&o.notBefore, "not-before", "", "earliest start `time`, in the format of --deadline")
 	f.DurationVar(&o.timeout, "timeout", 0, "time limit of one attempt (default: it continues while the engine makes progress)")
@@ -135,6 +137,9 @@ func (o *submitOptions) edit() (func(map[string]json.RawMessage), error) {
 	set("callback_url", o.callbackURL)
 	if o.priority != nil {
 		fields["priority"] = *o.priority
+	}
+	if o.report != nil {
+		fields["report"] = o.report
 	}
 	p, err := o.parameters.read()
 	if err != nil {
@@ -208,7 +213,7 @@ func (o *submitOptions) one(ctx context.Context, app *cli.App, c *client.Client)
 		return err
 	}
 	spec := &task.Spec{ID: o.id, Prompt: o.prompt, System: o.system, Model: o.model, DataURL: o.dataURL, CallbackURL: o.callbackURL,
-		Timeout: task.Duration(o.timeout), Metadata: meta}
+		Timeout: task.Duration(o.timeout), Metadata: meta, Report: o.report}
 	p, err := o.parameters.read()
 	if err != nil {
 		return err

@@ -114,6 +114,15 @@ func (s *Store) end(id string) error {
 	return err
 }
 
+// Token returns a random name for the command that parts describe. Equal commands get the same
+// name until one of them calls end.
+func (s *Store) Token(parts ...any) (token string, end func() error, err error) {
+	id := digest(parts)
+	err = s.db.QueryRow("INSERT INTO runs VALUES (?, '', ?, '') ON CONFLICT DO UPDATE SET key = key RETURNING key", id, randomName()).
+		Scan(&token)
+	return token, func() error { return s.end(id) }, err
+}
+
 func randomName() string { return strings.ToLower(rand.Text()) }
 
 // digest returns a hash of values that have a JSON form.

@@ -314,8 +314,8 @@ class Client:
                date: str | None = None, measure: str | None = None, period: str | None = None,
                start: str | None = None, end: str | None = None, by: str | None = None, value: str | None = None,
                sheet: str | None = None, encoding: str | None = None, header_row: int | None = None,
-               date_order: str | None = None, model: str | None = None, progress: bool = True,
-               **fields: Any) -> Report:
+               date_order: str | None = None, decimal: str | None = None, model: str | None = None,
+               progress: bool = True, **fields: Any) -> Report:
         """Writes a report about tables. Queries compute its numbers, and the model words its text.
 
         data: a table of pandas, polars or pyarrow, a list of dicts, the path or the URL of a table file, or the id of
@@ -324,7 +324,7 @@ class Client:
         date, measure, period: the column with dates, what to add up, and day, week, month, quarter or year.
         start, end: the first and the last day of the rows to use, like "2025-01-01".
         by: a column for whose values separate reports are written; see Report.parts. value selects one of them.
-        sheet, encoding, header_row, date_order: how each table is read.
+        sheet, encoding, header_row, date_order, decimal: how each table is read.
         fields: further fields of the task, like max_tokens or callback_url.
 
         The task continues if Python is interrupted, and the same call again waits for it.
@@ -334,7 +334,7 @@ class Client:
         wish = given(title=title, language=language, date=date, measure=measure, period=period, by=by, value=value,
                      **{"from": start, "to": end})
         task = given(**fields, prompt=ask, model=model, report=wish)
-        options = given(sheet=sheet, encoding=encoding, header_row=header_row, date_order=date_order)
+        options = given(sheet=sheet, encoding=encoding, header_row=header_row, date_order=date_order, decimal=decimal)
         _check_json({"task": task, "options": options})
         with Store(self._answers) as store:
             return write(self._nodes, store, data, task, options, progress)
