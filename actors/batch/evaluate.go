@@ -38,7 +38,7 @@ type JobScore struct {
 	Job     string         `json:"job"`
 	Columns []ScoredColumn `json:"columns"`
 
-	Asked        uint64  `json:"asked" doc:"Questions that went to a model. Only they count in tokens, cost and time."`
+	Asked        uint64  `json:"asked" doc:"Questions that were not in the cache. Only they count in tokens, cost and time."`
 	Reused       uint64  `json:"reused" doc:"Cells with an answer from the cache."`
 	PromptTokens int64   `json:"prompt_tokens"`
 	OutputTokens int64   `json:"completion_tokens"`
