@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
-	"github.com/open-autoglm/autoglm/actors/format/condition"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/actors/tenant"
@@ -83,7 +83,7 @@ func (t *Table) needsJob() bool {
 // NeedsFlows reports whether the table has a field that nodes before member.LevelFlows do not know.
 func (t *Table) NeedsFlows() bool {
 	return t.Evaluate != nil || t.Confidence || slices.ContainsFunc(t.Questions, func(q Question) bool {
-		when, _ := condition.Parse(q.When, "when") // Table.questions reports the error.
+		when, _ := parse.ReadCondition(q.When, "when") // Table.questions reports the error.
 		return len(q.Checks) > 0 || when.Extended
 	})
 }

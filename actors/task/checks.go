@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/format/condition"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -49,7 +49,7 @@ func (s *Spec) validateChecks() error {
 	}
 	last := s.formatAt(place{question: s.questions() - 1})
 	for _, text := range c.Conditions {
-		parsed, err := condition.Parse(text, "checks")
+		parsed, err := parse.ReadCondition(text, "checks")
 		if err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (r *Record) CheckConditions(a *Answer) error {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal([]byte(a.Text), &fields) // A text has no fields.
 	for _, text := range c.Conditions {
-		parsed, err := condition.Parse(text, "checks")
+		parsed, err := parse.ReadCondition(text, "checks")
 		if err != nil {
 			return err
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/open-autoglm/autoglm/actors/batch"
-	"github.com/open-autoglm/autoglm/actors/format/condition"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 )
@@ -12,7 +12,7 @@ import (
 // addChecks gives each --check to the question that fills the first new column that it names.
 func addChecks(t *batch.Table, checks []string) error {
 	for _, check := range checks {
-		c, err := condition.Parse(check, "--check")
+		c, err := parse.ReadCondition(check, "--check")
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/open-autoglm/autoglm/actors/format/condition"
 	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/format/textio"
@@ -127,7 +126,7 @@ func schemaOf(values string) map[string]any {
 			return map[string]any{"type": "integer", "minimum": low, "maximum": high}
 		}
 	}
-	if choices := condition.SplitChoices(values); len(choices) > 1 {
+	if choices := parse.SplitChoices(values); len(choices) > 1 {
 		for i := range choices {
 			choices[i] = strings.TrimSpace(choices[i])
 		}

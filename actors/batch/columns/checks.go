@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/format/condition"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -31,7 +31,7 @@ func (a *Ask) parseChecks() (p parsedChecks, err error) {
 		own = append(own, c.Name)
 	}
 	for _, text := range a.Checks {
-		c, err := condition.Parse(text, fieldChecks)
+		c, err := parse.ReadCondition(text, fieldChecks)
 		if err != nil {
 			return p, err
 		}

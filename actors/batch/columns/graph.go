@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/open-autoglm/autoglm/actors/format/condition"
+	"github.com/open-autoglm/autoglm/actors/format/parse"
 	"github.com/open-autoglm/autoglm/actors/format/tablefile"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
@@ -33,7 +33,7 @@ func (g *Graph) AnyDependent() bool { return slices.ContainsFunc(g.Order, g.Depe
 // parsedAsk is the text, the condition and the checks of an Ask.
 type parsedAsk struct {
 	template
-	condition condition.Condition
+	condition parse.Condition
 	checks    parsedChecks
 }
 
@@ -53,7 +53,7 @@ func (q *Questions) Parse() error {
 			t.places[n] = n
 		}
 		q.parsed[i].template = t
-		if q.parsed[i].condition, err = condition.Parse(q.Asks[i].When, fieldWhen); err != nil {
+		if q.parsed[i].condition, err = parse.ReadCondition(q.Asks[i].When, fieldWhen); err != nil {
 			return q.Named(i, err)
 		}
 		if q.parsed[i].checks, err = q.Asks[i].parseChecks(); err != nil {

@@ -1,4 +1,4 @@
-package condition
+package parse
 
 import (
 	"testing"
@@ -51,7 +51,7 @@ func TestConditions(t *testing.T) {
 		"{n} != {zip} / 0":                          false,
 		"{n} < {topic} + 1 or {n} >= {n} * -1":      true,
 	} {
-		c, err := Parse(text, "when")
+		c, err := ReadCondition(text, "when")
 		require.NoError(t, err, text)
 		var cells []string
 		for _, name := range c.Names {
@@ -62,19 +62,19 @@ func TestConditions(t *testing.T) {
 	}
 	for _, text := range []string{"topic = a", "{topic}", "{topic} =", "{a} = {b} c", "{a} <> 1", "{a} > 1|2", "{a} is empty x",
 		"{a} = 1 and {", "{a} = {b} +", "{a} contains {b} + 1", "{a} between 1", "{a} between {b} and 2", "{a} matches "} {
-		_, err := Parse(text, "when")
+		_, err := ReadCondition(text, "when")
 		require.ErrorContains(t, err, "cannot be read", text)
 	}
 }
 
 func TestPatternsAndLevels(t *testing.T) {
 	for _, pattern := range []string{"(", "a)|(b", `\pL{1000}\d{1000}a{1000}`} {
-		_, err := Parse("{a} matches "+pattern, "when")
+		_, err := ReadCondition("{a} matches "+pattern, "when")
 		require.ErrorContains(t, err, "invalid pattern", pattern)
 	}
 	for text, want := range map[string]bool{"{a} = '{b}' or {a} = between 1 and 2": false, "{a} = {b}": true, "{a} matches b": true,
 		"{a} between 1 and 2": true} {
-		c, err := Parse(text, "when")
+		c, err := ReadCondition(text, "when")
 		require.NoError(t, err)
 		require.Equal(t, want, c.Extended, text)
 	}

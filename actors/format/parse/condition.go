@@ -1,4 +1,4 @@
-package condition
+package parse
 
 import (
 	"cmp"
@@ -30,8 +30,8 @@ type comparison struct {
 	cells    int     // that it reads, with the tested one
 }
 
-// BytesMax bounds the text of a Condition.
-const BytesMax = 4096
+// conditionMax bounds the text of a Condition, in bytes.
+const conditionMax = 4096
 
 var (
 	conjunction    = regexp.MustCompile(`(?i)\s+(and|or)\s+\{`)
@@ -40,14 +40,15 @@ var (
 		`(?is)^\s*\{([^{}]*)\}\s*(is\s+not\s+empty|is\s+empty|contains\s|matches\s|between\s|!=|>=|<=|==|=|>|<)(.*)$`)
 )
 
-// Parse reads a text like "{topic} = billing|refund and {amount} > 100". An error names field.
-func Parse(text, field string) (c Condition, err error) {
+// ReadCondition reads a text like "{topic} = billing|refund and {amount} > 100".
+// An error names field.
+func ReadCondition(text, field string) (c Condition, err error) {
 	const op = "table.when"
 	if strings.TrimSpace(text) == "" {
 		return c, nil
 	}
-	if len(text) > BytesMax {
-		return c, fault.New(fault.Invalid, op, field, "has %d bytes; the limit is %d", len(text), BytesMax)
+	if len(text) > conditionMax {
+		return c, fault.New(fault.Invalid, op, field, "has %d bytes; the limit is %d", len(text), conditionMax)
 	}
 	c.alternatives = make([][]comparison, 1)
 	for rest, word := text, "and"; rest != ""; {

@@ -1,4 +1,4 @@
-package condition
+package parse
 
 import (
 	"errors"
@@ -35,8 +35,8 @@ type operand struct {
 const decimalForm = `[-+]?(?:\d{1,40}(?:\.\d{1,40})?|\.\d{1,40})`
 
 var (
-	decimal     = regexp.MustCompile(`^` + decimalForm + `$`)
-	operandForm = regexp.MustCompile(`^\s*([-+*/])\s*(?:\{([^{}]*)\}|(` + decimalForm + `))\s*`)
+	plainDecimal = regexp.MustCompile(`^` + decimalForm + `$`)
+	operandForm  = regexp.MustCompile(`^\s*([-+*/])\s*(?:\{([^{}]*)\}|(` + decimalForm + `))\s*`)
 )
 
 // parseFormula returns no formula for a text that is none, or that names no cell.
@@ -58,7 +58,7 @@ func parseFormula(text string) (f formula, names []string) {
 
 // exact returns the value of a decimal number, or nil.
 func exact(text string) *big.Rat {
-	if text = strings.TrimSpace(text); !decimal.MatchString(text) {
+	if text = strings.TrimSpace(text); !plainDecimal.MatchString(text) {
 		return nil
 	}
 	n, _ := new(big.Rat).SetString(text)
