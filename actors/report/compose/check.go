@@ -27,7 +27,7 @@ type reading struct {
 	text    text
 	anchors []anchor
 	terms   map[string]bool
-	senses  map[sense]bool
+	senses  map[sense]int // how often each occurs
 }
 
 // reword returns the sentence of a model with the facts of a statement, if both say the same.
@@ -42,7 +42,8 @@ func reword(statement text, l language, sentence string) (text, bool) {
 		return nil, false
 	}
 	for s := rise; s <= yearSense; s++ {
-		if got.senses[s] && !want.senses[s] || want.senses[s] && !got.senses[s] && s < totalSense {
+		has, needs := got.senses[s], want.senses[s]
+		if has > 0 && needs == 0 || has == 0 && needs > 0 && s < totalSense || has != needs && s <= fall {
 			return nil, false
 		}
 	}
@@ -67,27 +68,31 @@ func (r *reading) roles() []anchor {
 
 // read splits a sentence into the pieces of a statement and the words of a language.
 func read(sentence string, statement text, l language) (r reading, ok bool) {
-	r.terms, r.senses = map[string]bool{}, map[sense]bool{}
+	r.terms, r.senses = map[string]bool{}, map[sense]int{}
 	cue, previous, afterNumber := levelCue, neutral, false
 	for rest := sentence; rest != ""; {
 		p, size := pieceAt(rest, statement)
 		word, s := wordAt(rest, l)
 		first, firstSize := utf8.DecodeRuneInString(rest)
+		isPiece := size > 0 && size >= len(word)
 		switch {
-		case size > 0 && size >= len(word) && p.kind == termPiece:
+		case cue == baseCue && first != ' ' && (!isPiece || p.kind == termPiece) && s != baseCue && !linkWords[strings.ToLower(word)]:
+			return r, false // As in "higher than that was Q3", the comparison could be reversed.
+		case isPiece && p.kind == termPiece:
 			r.terms[strings.ToLower(p.Text)], p.Text, afterNumber = true, rest[:size], false
-		case size > 0 && size >= len(word):
+		case isPiece:
 			if afterNumber = p.kind >= numberPiece; !afterNumber && cue == deltaCue {
-				cue = levelCue
+				r.anchors = append(r.anchors, anchor{p.Text, p.kind, levelCue}) // The cue waits for a number.
+			} else {
+				r.anchors, cue = append(r.anchors, anchor{p.Text, p.kind, cue}), levelCue
 			}
-			r.anchors, cue = append(r.anchors, anchor{p.Text, p.kind, cue}), levelCue
 		case s != 0:
 			p, size = plain(word)[0], len(word)
-			r.senses[s] = true
+			r.senses[s]++
 			if pair := min(previous, s); (pair == rise || pair == fall) && max(previous, s) == highest {
-				r.senses[extremeChange] = true
+				r.senses[extremeChange]++
 			}
-			cue, afterNumber = r.cueAfter(cue, s, afterNumber), false
+			cue, afterNumber = r.cueAfter(cue, previous, s, afterNumber), false
 		case strings.ContainsRune(punctuation, first) && !startsWithDigit(rest[firstSize:], first):
 			p, size = plain(rest[:firstSize])[0], firstSize
 			if afterNumber = afterNumber && first == ' '; (first == '.' || first == '。') && rest[size:] != "" {
@@ -105,7 +110,7 @@ func read(sentence string, statement text, l language) (r reading, ok bool) {
 }
 
 // cueAfter returns the cue for the next anchor after a word.
-func (r *reading) cueAfter(cue, word sense, afterNumber bool) sense {
+func (r *reading) cueAfter(cue, previous, word sense, afterNumber bool) sense {
 	switch {
 	case (word == rise || word == fall) && afterNumber: // as in "an 11.5% increase"
 		r.anchors[len(r.anchors)-1].cue = deltaCue
@@ -113,7 +118,7 @@ func (r *reading) cueAfter(cue, word sense, afterNumber bool) sense {
 		r.anchors[len(r.anchors)-1].cue = rowSense
 	case word == rise || word == fall:
 		return deltaCue
-	case word == levelCue && cue == baseCue: // as in "compared to"
+	case word == levelCue && previous != rise && previous != fall: // as in "compared to" or "growth came to"
 	case word >= levelCue && word <= baseCue:
 		return word
 	}

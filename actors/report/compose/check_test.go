@@ -48,6 +48,10 @@ func TestReword(t *testing.T) {
 			"In Q4 2025, revenue came to 125.86, up to 11.5% from Q3 2025.",
 			"In Q4 2025, revenue rose 11.5% from Q3 2025, which was 125.86.",
 			"In Q4 2025, revenue came to 125.86, up 11.5% from Q3 2025 because of advertising.",
+			"In Q4 2025, revenue growth came to 125.86, up 11.5% from Q3 2025.",
+			"Revenue growth in Q4 2025 was 125.86, by 11.5% from Q3 2025.",
+			"In Q4 2025, revenue came to 125.86, and 11.5% higher than that was Q3 2025.",
+			"The number of sales in Q4 2025 was 125.86, up 11.5% from Q3 2025.",
 			"Revenue came to 125.86.",
 			"Revenue grew strongly.",
 		}},
@@ -68,6 +72,8 @@ func TestReword(t *testing.T) {
 		{trend(chinese), chinese, []string{
 			"2025年第4季度的销售额达到125.86，比2025年第3季度上升了11.5%",
 		}, []string{
+			"2025年第4季度销售额增幅为125.86，较2025年第3季度增长11.5%。",
+			"2025年第4季度销售额为125.86，与其相比，2025年第3季度增长11.5%。",
 			"2025年第4季度销售额为125.86万，较2025年第3季度增长11.5%。",
 			"2025年第4季度销售额为一百二十五，较2025年第3季度增长11.5%。",
 			"2025年第4季度销售额为125.86，较2025年第3季度下降11.5%。",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -103,6 +104,7 @@ func TestShapesOfTables(t *testing.T) {
 		"scores": {files: []string{"year,class,score\n2023,A,60\n2023,B,70\n2024,A,80\n2024,B,80\n"},
 			want: []string{"In 2024, the average score was 80.00, up 15.00 from 2023."}, lack: []string{"totalled", "share"}},
 		"money before counts": {files: []string{"team,salary,hours\nA,$10,1\nB,$30,7\n"}, want: []string{"The average salary was $20.00."}},
+		"tax is no revenue":   {files: []string{"sales_tax,cost_of_sales,amount\n1,5,10\n2,6,20\n"}, want: []string{"Amount totalled 30"}},
 		"year and month": {files: []string{"year,month,visits\n2024,11,10\n2024,12,20\n2025,1,15\n"},
 			want: []string{"In Jan 2025, visits came to 15, down 25.0% from Dec 2024."}, lack: []string{"incomplete"}},
 		"negative values": {files: []string{"month,unit,profit\n2025-01,A,-10\n2025-02,A,5\n2025-02,B,20\n2025-02,B,20\n2025-04,B,\n"},
@@ -118,7 +120,8 @@ func TestShapesOfTables(t *testing.T) {
 		"same dates": {files: []string{"date,amount\n2025-01-01,1\n2025-02-01,2\n", "date,amount\n2025-01-01,4\n2025-02-01,4\n"},
 			want: []string{"“0.csv”: Amount totalled 3", "“1.csv”: Amount totalled 8"}, lack: []string{"11"}},
 		"joined": {files: []string{"sku,quantity\na,1\na,2\nb,3\nc,1\n", "sku,category,price\na,Tools,10\nb,Toys,1\n"},
-			want: []string{"Amount totalled 33 across 4 rows.", "Tools | 30", "from the row of “1.csv” with the same “sku”"}},
+			want: []string{"Amount totalled 33 across 4 rows.", "Tools | 30", "“price” is missing in 1 row",
+				"from the row of “1.csv” with the same “sku”"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			files, names := map[string]string{}, []string{}
@@ -132,6 +135,29 @@ func TestShapesOfTables(t *testing.T) {
 				assert.NotContains(t, r.prose(), part)
 			}
 		})
+	}
+}
+
+// flat returns rows with an amount of 10 for each day, in two regions by turns.
+func flat(first, last time.Time) (rows string) {
+	for d := first; !d.After(last); d = d.AddDate(0, 0, 1) {
+		rows += fmt.Sprintf("%s,%s,10\n", iso(d), []string{"North", "South"}[d.YearDay()%2])
+	}
+	return rows
+}
+
+func TestMissingDaysAreNoTrend(t *testing.T) {
+	for name, c := range map[string]struct{ rows, want, lack string }{
+		"a stray date": {"1970-01-01,North,10\n" + flat(dateOf(2025, 1, 1), dateOf(2025, 4, 10)), "Q2 2025 may be incomplete", "88.9%"},
+		"a late start": {flat(dateOf(2025, 1, 13), dateOf(2025, 6, 30)), "The data for Q1 2025 starts with 2025-01-13.", "16.7%"},
+		"an early end": {flat(dateOf(2025, 1, 1), dateOf(2025, 6, 18)), "The data for Q2 2025 ends with 2025-06-18.", "12.2%"},
+		"no rows before": {flat(dateOf(2024, 4, 1), dateOf(2024, 6, 30)) + flat(dateOf(2025, 4, 1), dateOf(2025, 6, 30)),
+			"There are no values for Q3 2024 to Q1 2025.", "from Q1 2025"},
+	} {
+		h := newHarness(t, map[string]string{"a.csv": "date,region,amount\n" + c.rows})
+		r := h.mustRun(specOf("Quarterly report", task.Report{}, "a.csv"))
+		assert.Contains(t, r.prose(), c.want, name)
+		assert.NotContains(t, r.Text, c.lack, name)
 	}
 }
 

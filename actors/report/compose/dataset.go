@@ -177,7 +177,9 @@ func (d *dataset) join(l language, lookup *dataset) bool {
 		names = append(names, "a."+c.sql())
 	}
 	for _, c := range added {
-		names, d.columns = append(names, "b."+c.sql()), append(d.columns, c)
+		joined := *c
+		joined.Missing = max(c.Missing, 1) // The lookup table can lack a key, so the notes must count.
+		names, d.columns = append(names, "b."+c.sql()), append(d.columns, &joined)
 	}
 	d.from = fmt.Sprintf("(SELECT %s\n    FROM %s AS a LEFT JOIN %s AS b ON a.%s = b.%s)",
 		strings.Join(names, ", "), d.from, lookup.from, reference.sql(), key.sql())

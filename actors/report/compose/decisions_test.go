@@ -67,6 +67,7 @@ func TestIncompletePeriods(t *testing.T) {
 		"half is absent":       {newTimeline(dateOf(2025, 1, 1), dateOf(2025, 11, 15), 319, 0), true, false},
 		"every Monday":         {newTimeline(dateOf(2025, 1, 6), dateOf(2025, 12, 29), 52, 0), false, true},
 		"first of each month":  {newTimeline(dateOf(2025, 1, 1), dateOf(2025, 12, 1), 12, 0), false, true},
+		"middle of each month": {newTimeline(dateOf(2025, 1, 15), dateOf(2025, 12, 15), 12, 0), false, true},
 		"no December":          {newTimeline(dateOf(2025, 1, 31), dateOf(2025, 11, 30), 11, 0), true, false},
 	} {
 		assert.Equal(t, []bool{c.incomplete, c.comparable}, []bool{c.dates.incomplete(q4), c.dates.comparable(q4)}, name)

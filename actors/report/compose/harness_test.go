@@ -159,7 +159,7 @@ func (r result) prose() string {
 }
 
 var (
-	labelPattern  = regexp.MustCompile(`“[^”]*”|\d{4}-\d\d(-\d\d)?|\d{4}年(第\d季度|\d+月)?|(Q\d )?\b20\d\d\b`)
+	labelPattern  = regexp.MustCompile(`“[^”]*”|\d{4}-\d\d(-\d\d)?|\d{4}年(第\d季度|\d+月)?|(Q\d )?\b(19|20)\d\d\b`)
 	numberPattern = regexp.MustCompile(`\d[\d,]*(\.\d+)?`)
 )
 

@@ -47,11 +47,11 @@ func guessMeasure(d *dataset, r request) measure {
 	named := d.first(func(c *column) bool {
 		return c.isMeasure() && r.names(c.Name) && !asksSum.in(c.Name) && !(r.has(aboutSales) && !c.isAdditive())
 	})
-	revenue := cmp.Or(usable(func(c *column) bool { return c.role == amountRole && aboutSales.in(c.Name) }),
-		usable(func(c *column) bool {
-			return c.role == amountRole && (revenueWords + " " + totalWords).in(c.Name) &&
-				!wordList("tax cost fee refund 税 成本 退").in(c.Name)
-		}))
+	amount := func(words wordList) *column {
+		const deductions wordList = "tax vat cost costs fee fees refund refunds returns commission target *steuer 税 成本 退 费 目标"
+		return usable(func(c *column) bool { return c.role == amountRole && words.in(c.Name) && !deductions.in(c.Name) })
+	}
+	revenue := cmp.Or(amount(aboutSales), amount(revenueWords+" "+totalWords))
 	var m measure
 	switch {
 	case named != nil:

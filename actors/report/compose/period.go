@@ -154,7 +154,8 @@ func newTimeline(first, last time.Time, distinct int, precision unit) timeline {
 	for _, u := range []unit{month, quarter, year} {
 		from, to := periodAt(u, first), periodAt(u, last)
 		onEdges := from.start.Equal(first) && to.start.Equal(last) || from.lastDay().Equal(first) && to.lastDay().Equal(last)
-		if onEdges && distinct > 1 && t.step >= daysBetween(from.start, from.end())*9/10 {
+		monthly := u == month && first.Day() == last.Day() && t.count(month, distinct+1) == distinct
+		if monthly && distinct > 2 || onEdges && distinct > 1 && t.step >= daysBetween(from.start, from.end())*9/10 {
 			t.finest = max(t.finest, u)
 		}
 	}
@@ -172,19 +173,40 @@ func (t timeline) count(u unit, limit int) (n int) {
 	return n
 }
 
+// tolerance returns the days at an edge of a period that usually have no rows. It is bounded,
+// because one date far from all others makes the mean step large.
+func (t timeline) tolerance(p period) int {
+	return max(1, min(t.step, daysBetween(p.start, p.end())/10))
+}
+
 // startsLate tells whether the data begins so late in a period that rows may be missing.
-func (t timeline) startsLate(p period) bool { return daysBetween(p.start, t.first) >= t.step }
+func (t timeline) startsLate(p period) bool { return daysBetween(p.start, t.first) >= t.tolerance(p) }
 
 // endsEarly tells whether the data ends so early in a period that rows may be missing.
-func (t timeline) endsEarly(p period) bool { return daysBetween(t.last, p.lastDay()) >= t.step }
+func (t timeline) endsEarly(p period) bool { return daysBetween(t.last, p.lastDay()) >= t.tolerance(p) }
 
 func (t timeline) incomplete(p period) bool { return t.startsLate(p) || t.endsEarly(p) }
+
+// missingPercent returns the share of the days of an incomplete period that are outside the data.
+func (t timeline) missingPercent(p period) float64 {
+	missing := max(0, daysBetween(p.start, t.first)) + max(0, daysBetween(t.last, p.lastDay()))
+	return float64(points(t.incomplete(p), 100*missing)) / float64(daysBetween(p.start, p.end()))
+}
 
 // comparable tells whether the data covers enough of a period for a sentence about its change.
 func (t timeline) comparable(p period) bool {
 	const missingPercentMax = 15
-	missing := max(0, daysBetween(p.start, t.first)) + max(0, daysBetween(t.last, p.lastDay()))
-	return !t.incomplete(p) || missing*100 <= missingPercentMax*daysBetween(p.start, p.end())
+	return t.missingPercent(p) <= missingPercentMax
+}
+
+// mayExplain tells whether missing days could be the cause of a change of a sum. Days that the
+// period lacks can cause a fall, and days that its base lacks can cause a rise.
+func (t timeline) mayExplain(percent float64, p, base period) bool {
+	const margin = 2 // Rows are not spread evenly over the days.
+	if percent < 0 {
+		return -percent < margin*t.missingPercent(p)
+	}
+	return percent < margin*t.missingPercent(base)
 }
 
 // defaultUnit returns the shortest unit that gives a readable number of periods.

@@ -152,17 +152,20 @@ func (r ranking) extreme(w *writer, row, neighbour int, word text, p priority) t
 const moversQuery = `WITH by_value AS (
   SELECT $name AS name,
     $earlier AS earlier,
-    $later AS later
+    $later AS later,
+    MIN($date) AS first_date, MAX($date) AS last_date
   $from
   GROUP BY 1),
 changes AS (SELECT substr(name, 1, 200) AS name, ROUND(earlier, $decimals) AS earlier, ROUND(later, $decimals) AS later,
-  ROUND(later - earlier, $decimals) AS value FROM by_value)
+  ROUND(later - earlier, $decimals) AS value FROM by_value
+  WHERE (SELECT MIN(first_date) < $start AND MAX(last_date) >= $start FROM by_value))
 SELECT * FROM (SELECT * FROM changes WHERE value > 0 ORDER BY value DESC, name LIMIT 4)
 UNION ALL
 SELECT * FROM (SELECT * FROM changes WHERE value < 0 ORDER BY value, name LIMIT 4)
 ORDER BY value DESC, name`
 
-// movers returns the topic with the values of a column that changed most from the period before p.
+// movers returns the topic with the values of a column that changed most from the period before
+// p. It is empty if one of the two periods has no rows.
 func (v view) movers(c *column, p period) topic {
 	part := func(operator string) string {
 		call, value := "TOTAL", v.measure.rowSQL()
@@ -174,6 +177,7 @@ func (v view) movers(c *column, p period) topic {
 		return call + "(CASE WHEN " + v.dateSQL() + operator + "'" + iso(p.start) + "' THEN " + value + " END)"
 	}
 	query := fill(moversQuery, "$name", textSQL(c), "$earlier", part(" < "), "$later", part(" >= "),
+		"$date", v.dateSQL(), "$start", sqltool.QuoteText(iso(p.start)),
 		"$from", v.fromSQL(v.betweenSQL(p.plus(-1), p)), "$decimals", strconv.Itoa(v.measure.format().decimals))
 	heading := v.heading(v.say("largest changes by {0}, {1} to {2}", "各{0}的主要变化（{2}较{1}）", v.term(c.Name),
 		v.period(p.plus(-1)), v.period(p)))
@@ -191,6 +195,7 @@ func (r ranking) writeMovers(w *writer, heading text, p period) {
 		if r.at(neighbour, "value").value() == r.at(row, "value").value() {
 			word = r.say("joint {0}", "并列{0}", word)
 		}
+		defer w.qualify(r.caveat(p.plus(-1), p))
 		return r.state(w, minor, r.say(en, zh, r.during(p), r.term(r.column.Name), word, r.subject(), w.name(r.at(row, "name")),
 			w.number(r.at(row, "value"), r.difference().withoutSign()), r.period(p.plus(-1))))
 	}
@@ -203,6 +208,7 @@ func (r ranking) writeMovers(w *writer, heading text, p period) {
 			mover(last, last-1, "{0}, the {1} with the {2} decrease in {3} was {4}, down {5} from {6}.", "{0}{3}减少{2}的{1}是{4}，较{6}减少{5}。"))
 	}
 	label, form := func(row int) string { return w.label(r.at(row, "name")) }, r.measure.format()
+	body = r.sentences(body, r.caveat(p.plus(-1), p))
 	w.section(heading, body, w.chart(report.Bars, r.fact, r.allRows(), label, r.difference().withSign()),
 		w.table(r.fact, r.allRows(), r.term(r.column.Name), label, showing(plain(r.periodLabel(p.plus(-1))), "earlier", form),
 			showing(plain(r.periodLabel(p)), "later", form), showing(r.say("change", "增减"), "value", r.difference().withSign())))

@@ -139,8 +139,8 @@ func (s series) table(w *writer, rows []int) *report.Table {
 	}
 	backs := map[string]int{"change": 1, "year_change": units[s.unit].perYear}
 	for i, c := range columns {
-		if back := backs[strings.TrimSuffix(c.name, "_percent")]; back > 0 {
-			columns[i].hides = func(row int) bool { return !s.canCompare(row, back) }
+		if name := strings.TrimSuffix(c.name, "_percent"); backs[name] > 0 {
+			columns[i].hides = func(row int) bool { return !s.canCompare(row, name, backs[name]) }
 		}
 	}
 	return w.table(s.fact, rows, header, label, columns...)
@@ -166,31 +166,38 @@ func (s series) latest(w *writer) text {
 	if s.primary || s.unit == s.analysis.focus.first.unit {
 		first, second = essential, important
 	}
-	var caveat text
-	switch {
-	case p != current:
-		caveat = s.say("There are no values for {0}.", "{0}没有数据。", s.period(current))
-	case s.timeline.endsEarly(p):
-		caveat = s.say("The data for this period ends with {0}.", "该期间的数据仅截至{0}。", s.period(periodAt(s.timeline.finest, s.timeline.last)))
-	case s.timeline.startsLate(p):
-		caveat = s.say("The data for this period starts with {0}.", "该期间的数据始于{0}。", s.period(periodAt(s.timeline.finest, s.timeline.first)))
+	var body, said text
+	// The section gives a caveat only once. In the summary, each statement has its own.
+	add := func(rank priority, sentence, caveat text) {
+		body = s.sentences(body, s.state(w, rank, sentence))
+		if w.qualify(caveat); caveat.String() != said.String() {
+			body, said = s.sentences(body, caveat), caveat
+		}
 	}
-	body := s.sentences(s.state(w, first, s.valueSentence(w, row)), w.qualify(caveat))
+	caveat := s.caveatOf(row, "change", 1)
+	if p != current {
+		caveat = s.sentences(caveat, s.say("There are no values for {0}.", "{0}没有数据。", s.period(current)))
+	}
+	add(first, s.valueSentence(w, row), caveat)
 	if !s.timeline.comparable(p) && row+1 < len(s.Rows) && !s.analysis.focus.isSingle() {
 		row++
-		body = s.sentences(body, s.state(w, first, s.valueSentence(w, row)))
+		add(first, s.valueSentence(w, row), s.caveatOf(row, "change", 1))
 	}
-	if change := s.change(w, row, "year_change", units[s.unit].perYear, asVerb); change != nil {
-		sentence := s.say("{1} {0} {2}.", "{0}{1}{2}。", s.during(s.periodOf(row)), s.subject(), change)
-		body = s.sentences(body, s.state(w, second, sentence))
+	back := units[s.unit].perYear
+	if change := s.change(w, row, "year_change", back, asVerb); change != nil {
+		add(second, s.say("{1} {0} {2}.", "{0}{1}{2}。", s.during(s.periodOf(row)), s.subject(), change),
+			s.caveatOf(row, "year_change", back))
 	}
 	if p = s.periodOf(row); s.primary && s.isMain() && len(s.prefix) == 0 && len(s.Rows) > 1 {
 		if s.analysis.focus != (focus{p, p}) {
 			w.figure(s.say("{0}, {1}", "{1}{0}", s.what(), plain(s.markedLabel(p))), w.number(s.at(row, "value"), s.measure.format()))
 		}
-		if s.canCompare(row, 1) {
-			w.figure(s.say("change from {0}", "较{0}", s.period(p.plus(-1))),
-				w.number(s.at(row, "change_percent"), percentFormat.withSign()))
+		if s.canCompare(row, "change", 1) {
+			label := s.say("change from {0}", "较{0}", s.period(p.plus(-1)))
+			if len(s.caveatOf(row, "change", 1)) > 0 {
+				label = s.say("{0} (partial data)", "{0}（数据不完整）", label)
+			}
+			w.figure(label, w.number(s.at(row, "change_percent"), percentFormat.withSign()))
 		}
 	}
 	return body
@@ -212,14 +219,26 @@ var (
 	asVerb   = directions{"rose by", "fell by", "stayed unchanged"}
 )
 
-func (s series) canCompare(row, back int) bool {
-	return s.timeline.comparable(s.periodOf(row)) && s.timeline.comparable(s.periodOf(row).plus(-back))
+// canCompare tells whether a row has a change that missing days do not explain.
+func (s series) canCompare(row int, column string, back int) bool {
+	p, t := s.periodOf(row), s.timeline
+	percent := s.at(row, column+"_percent")
+	return s.at(row, column).isNumber() && t.comparable(p) && t.comparable(p.plus(-back)) &&
+		!(percent.isNumber() && t.mayExplain(percent.number(), p, p.plus(-back)))
+}
+
+// caveatOf returns the caveat for the period of a row, and for the one that it is compared with.
+func (s series) caveatOf(row int, column string, back int) text {
+	if p := s.periodOf(row); s.canCompare(row, column, back) {
+		return s.caveat(p.plus(-back), p)
+	}
+	return s.caveat(s.periodOf(row))
 }
 
 // change returns a phrase like "up 11.5% from Q3 2025", or nil if the comparison would mislead.
 func (s series) change(w *writer, row int, column string, back int, words directions) text {
 	change, percent := s.at(row, column), s.at(row, column+"_percent")
-	if !change.isNumber() || !s.canCompare(row, back) {
+	if !s.canCompare(row, column, back) {
 		return nil
 	}
 	base, size := s.period(s.periodOf(row).plus(-back)), w.number(change, s.difference().withoutSign())
@@ -246,17 +265,17 @@ func (s series) extremes(w *writer) (body text) {
 	if len(rows) < 3 || len(rows) == periodsMax || value(rows[0]) == value(rows[len(rows)-1]) {
 		return nil
 	}
-	for _, word := range []text{s.say("highest", "最高"), s.say("lowest", "最低")} {
+	for i, word := range []text{s.say("highest", "最高"), s.say("lowest", "最低")} {
 		if value(rows[0]) == value(rows[1]) {
 			word = s.say("joint {0}", "并列{0}", word)
 		}
-		if p := s.periodOf(rows[0]); s.timeline.comparable(p) {
+		if p := s.periodOf(rows[0]); s.timeline.comparable(p) && (i == 0 || !s.timeline.incomplete(p)) {
 			sentence := s.say("the {0} with the {1} {2} was {3}, at {4}.", "{2}{1}的{0}是{3}，为{4}。",
 				s.language.unit(s.unit), word, s.what(), s.period(p), w.number(s.at(rows[0], "value"), s.measure.format()))
 			if s.showsOnlyFocus(s.unit) {
 				sentence = s.inFocus(sentence)
 			}
-			body = s.sentences(body, s.state(w, minor, sentence))
+			body = s.sentences(body, s.state(w, minor, sentence), w.qualify(s.caveat(p)))
 		}
 		slices.Reverse(rows)
 	}

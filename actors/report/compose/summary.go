@@ -91,7 +91,7 @@ func (w *writer) writeSummary(answer string) (v verdict) {
 	for _, warning := range w.warnings {
 		w.doc.Summary = appendNew(w.doc.Summary, warning)
 	}
-	free := summaryLength
+	free, said := summaryLength, ""
 	for i, s := range w.statements {
 		_, chosen := wordings[i]
 		free -= points(chosen || s.priority == essential, 1)
@@ -106,7 +106,10 @@ func (w *writer) writeSummary(answer string) (v verdict) {
 		if wording == nil {
 			wording = s.text
 		}
-		w.doc.Summary = appendNew(w.doc.Summary, w.sentences(wording, s.caveat))
+		if s.caveat.String() != said { // A caveat is not repeated in the next paragraph.
+			wording, said = w.sentences(wording, s.caveat), s.caveat.String()
+		}
+		w.doc.Summary = appendNew(w.doc.Summary, wording)
 	}
 	w.usesModel = w.usesModel || v.accepted > 0
 	return v

@@ -89,6 +89,20 @@ func (v view) inFocus(sentence text) text {
 	return sentence
 }
 
+// caveat says which of the periods are incomplete. It is empty if none is.
+func (v view) caveat(periods ...period) (t text) {
+	first, last := periodAt(v.timeline.finest, v.timeline.first), periodAt(v.timeline.finest, v.timeline.last)
+	for _, p := range periods {
+		if v.timeline.startsLate(p) {
+			t = v.sentences(t, v.say("The data for {0} starts with {1}.", "{0}的数据始于{1}。", v.period(p), v.period(first)))
+		}
+		if v.timeline.endsEarly(p) {
+			t = v.sentences(t, v.say("The data for {0} ends with {1}.", "{0}的数据仅截至{1}。", v.period(p), v.period(last)))
+		}
+	}
+	return t
+}
+
 // state offers a sentence for the summary, where it needs the name of its dataset.
 func (v view) state(w *writer, p priority, sentence text) text {
 	w.state(v.priority(p), v.about(sentence))

@@ -28,6 +28,7 @@ const (
 	revenueSense
 	amountSense
 	rowSense
+	numberSense
 	extremeChange // A superlative stands next to a direction, as in "largest increase".
 
 	// A rewording may omit these senses, but must not add one.
@@ -60,9 +61,9 @@ func newVocabulary(name string, words map[sense]string) vocabulary {
 var vocabularies = map[language]vocabulary{
 	english: newVocabulary("English", map[sense]string{
 		neutral: "the a an in on of for with and was were is are has had have which that its it this during across among stayed " +
-			"remained came recorded saw showed shows posted generated data value values number texts " +
-			"representing represents accounted accounting based",
-		levelCue: "to at reached reaching stood amounted amounting",
+			"remained came recorded saw showed shows posted generated data value values texts " +
+			"representing represents accounted accounting based at reached reaching stood amounted amounting",
+		levelCue: "to", numberSense: "number",
 		deltaCue: "by",
 		baseCue:  "from than compared against versus vs over",
 		rise:     "up rose rise rising risen grew growth growing grown increase increased increasing gain gained climbed higher",
@@ -75,8 +76,8 @@ var vocabularies = map[language]vocabulary{
 		monthSense: "month monthly", quarterSense: "quarter quarterly", yearSense: "year annual yearly",
 	}),
 	chinese: newVocabulary("Chinese", map[sense]string{
-		neutral:  "的 在 是 了 中 其中 其 有 共有 共 相比 数据 实现 录得 期间 方面 来看 个数",
-		levelCue: "为 至 到 达 达到", baseCue: "较 比 与 相较 相较于 对比",
+		neutral:  "的 在 是 了 中 其中 其 有 共有 共 相比 数据 实现 录得 期间 方面 来看 为 达 达到",
+		levelCue: "至 到", numberSense: "个数", baseCue: "较 比 与 相较 相较于 对比",
 		rise: "增长 增加 上升 上涨 提高 提升 增幅 涨幅", fall: "下降 减少 下滑 下跌 降低 回落 降幅 跌幅", steady: "持平",
 		highest: "最高 最多 最大 最大值 居首 领先 最常见", lowest: "最低 最少 最小 最小值", tie: "并列", mean: "平均 均值", share: "占 占比 份额",
 		extent: "范围", different: "不同", themeSense: "主题", revenueSense: "销售额 销售收入 营收", amountSense: "金额",
@@ -85,8 +86,8 @@ var vocabularies = map[language]vocabulary{
 	}),
 	"de": newVocabulary("German", map[sense]string{
 		neutral: "der die das den dem des ein eine einem einen im in am mit und war ist hat hatte wurde lag betrug beträgt belief sich " +
-			"erzielte erreichte von für zu zum daten anzahl texte",
-		levelCue: "auf bei", deltaCue: "um", baseCue: "gegenüber als vergleich verglichen",
+			"erzielte erreichte von für zu zum daten bei texte",
+		levelCue: "auf", numberSense: "anzahl", deltaCue: "um", baseCue: "gegenüber als vergleich verglichen",
 		rise: "stieg gestiegen wuchs anstieg zuwachs plus mehr höher", fall: "sank gesunken fiel gefallen rückgang minus weniger niedriger",
 		steady: "unverändert", highest: "höchste höchsten größte größten stärkste stärksten häufigste",
 		lowest: "niedrigste niedrigsten geringsten",
@@ -97,22 +98,26 @@ var vocabularies = map[language]vocabulary{
 		eachSense: "pro je", daySense: "tag", weekSense: "woche", monthSense: "monat", quarterSense: "quartal", yearSense: "jahr",
 	}),
 	"fr": newVocabulary("French", map[sense]string{
-		neutral:  "le la les l un une de d du des en au avec et a est était été s sur pour soit par plus données nombre textes affaires",
-		levelCue: "à atteint atteindre élève", baseCue: "rapport contre",
+		neutral: "le la les l un une de d du des en au avec et a est était été s sur pour soit par plus données textes affaires " +
+			"atteint atteindre élève",
+		levelCue: "à", numberSense: "nombre", baseCue: "rapport contre",
 		rise: "hausse augmenté augmentation progressé", fall: "baisse baissé diminué reculé recul", steady: "inchangé stable",
 		highest: "élevé élevée forte fréquent", lowest: "faible bas", mean: "moyen moyenne", share: "part", themeSense: "thème",
 		revenueSense: "chiffre ventes", amountSense: "montant", totalSense: "total totalisé", rowSense: "lignes ligne",
 		daySense: "jour", weekSense: "semaine", monthSense: "mois", quarterSense: "trimestre", yearSense: "année",
 	}),
 	"es": newVocabulary("Spanish", map[sense]string{
-		neutral:  "el la los las un una de del en con y fue fueron es son tuvo se para al datos número textos",
-		levelCue: "a hasta alcanzó alcanzaron", baseCue: "respecto frente",
+		neutral:  "el la los las un una de del en con y fue fueron es son tuvo se para al datos textos alcanzó alcanzaron",
+		levelCue: "a hasta", numberSense: "número", baseCue: "respecto frente",
 		rise: "aumento aumentó aumentaron subió subieron creció crecieron", fall: "caída cayó cayeron bajó bajaron disminuyó descenso",
 		highest: "mayor mayores", lowest: "menor menores", mean: "promedio media medio", share: "cuota participación", themeSense: "tema",
 		revenueSense: "ingresos ventas", amountSense: "importe", totalSense: "total totales sumaron", rowSense: "filas fila",
 		daySense: "día", weekSense: "semana", monthSense: "mes", quarterSense: "trimestre", yearSense: "año",
 	}),
 }
+
+// linkWords are the only words that can stand between a baseCue and the base of the comparison.
+var linkWords = setOf("to with the week of zu zum dem à au a al de la")
 
 // inEnglish returns the name of the language for a prompt.
 func (l language) inEnglish() string { return vocabularies[l].name }
