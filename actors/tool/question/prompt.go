@@ -3,6 +3,7 @@ package question
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -18,9 +19,9 @@ type reading struct {
 	Search    string `json:"search"`
 }
 
-// The lengths end the answer of a model that repeats itself.
+// readingFormat takes the constraint of the answer. The lengths end a reply that repeats itself.
 const readingFormat = `{"type":"json_schema","json_schema":{"name":"reading","strict":true,"schema":{"type":"object","properties":{` +
-	`"reasoning":{"type":"string","maxLength":800},"answer":{"type":"string","maxLength":800},` +
+	`"reasoning":{"type":"string","maxLength":800},"answer":{"type":"string",%s},` +
 	`"passages":{"type":"array","items":{"type":"integer"},"maxItems":8},"search":{"type":"string","maxLength":200}},` +
 	`"required":["reasoning","answer","passages","search"],"additionalProperties":false}}}`
 
@@ -58,11 +59,33 @@ func readingTask(r flow.Run, question string, passages []passage) *task.Spec {
 		s.Messages[0].Content = instructions + "\n\n" + s.Messages[0].Content
 	}
 	s.Messages = append(append(s.Messages, examples...), task.Message{Role: "user", Content: listing(question, passages)})
-	s.Format, s.Stop = json.RawMessage(readingFormat), nil
+	s.Format, s.Stop = fmt.Appendf(nil, readingFormat, answerConstraint(question)), nil
 	if s.MaxTokens > 0 { // The limit of the task is meant for the answer alone.
 		s.MaxTokens += reasoningTokens
 	}
 	return s
+}
+
+// These match English questions of one sentence whose possible answers follow from their form.
+var (
+	yesOrNo  = regexp.MustCompile(`(?i)^(is|are|was|were|do|does|did) [^?\n]+\?$`)
+	openEnd  = regexp.MustCompile(`(?i)\b(or|you|if|any|there|what|which|who|when|where|why|how)\b`)
+	oneOfTwo = regexp.MustCompile(`^(?:Which|Who) [^,?\n]+, ([^,?\n]+) or ([^,?\n]+)\?$`)
+)
+
+// answerConstraint limits the answer to the choices of a question, or to none. Small models
+// otherwise answer with a name from their reasoning.
+func answerConstraint(question string) string {
+	var choices []string
+	if m := oneOfTwo.FindStringSubmatch(question); m != nil && strings.Count(question, " or ") == 1 {
+		choices = []string{m[1], m[2], "Both", "Neither", ""}
+	} else if yesOrNo.MatchString(question) && !openEnd.MatchString(question) {
+		choices = []string{"Yes", "No", ""}
+	} else {
+		return `"maxLength":800`
+	}
+	list, _ := json.Marshal(choices) // Texts have a JSON form.
+	return `"enum":` + string(list)
 }
 
 // formatTask returns the subtask that puts an answer into the response_format of the task.

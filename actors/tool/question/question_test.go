@@ -62,6 +62,19 @@ func TestAssess(t *testing.T) {
 	}
 }
 
+func TestAnswerConstraint(t *testing.T) {
+	for question, want := range map[string]string{
+		"Which mill is older, Red Mill or Elm Mill?": `"enum":["Red Mill","Elm Mill","Both","Neither",""]`,
+		"Are both mills in Graz?":                    `"enum":["Yes","No",""]`,
+		"Is the mill red or blue?":                   `"maxLength":800`,
+		"Do you know the builder?":                   `"maxLength":800`,
+		"Which is older, A, B or C?":                 `"maxLength":800`,
+		born:                                         `"maxLength":800`,
+	} {
+		require.Equal(t, want, answerConstraint(question), question)
+	}
+}
+
 func TestExcerpt(t *testing.T) {
 	text := "Ann B. Lee was a builder. " + strings.Repeat("She liked long walks. ", 30) + "She died in Rome. She had a dog."
 	short := excerpt(text, "Where did Ann Lee die? In Rome?", 100)
