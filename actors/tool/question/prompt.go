@@ -78,7 +78,7 @@ var (
 func answerConstraint(question string) string {
 	var choices []string
 	if m := oneOfTwo.FindStringSubmatch(question); m != nil && strings.Count(question, " or ") == 1 {
-		choices = []string{m[1], m[2], "Both", "Neither", ""}
+		choices = []string{m[1], m[2], ""}
 	} else if yesOrNo.MatchString(question) && !openEnd.MatchString(question) {
 		choices = []string{"Yes", "No", ""}
 	} else {

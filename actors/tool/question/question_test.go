@@ -64,7 +64,7 @@ func TestAssess(t *testing.T) {
 
 func TestAnswerConstraint(t *testing.T) {
 	for question, want := range map[string]string{
-		"Which mill is older, Red Mill or Elm Mill?": `"enum":["Red Mill","Elm Mill","Both","Neither",""]`,
+		"Which mill is older, Red Mill or Elm Mill?": `"enum":["Red Mill","Elm Mill",""]`,
 		"Are both mills in Graz?":                    `"enum":["Yes","No",""]`,
 		"Is the mill red or blue?":                   `"maxLength":800`,
 		"Do you know the builder?":                   `"maxLength":800`,

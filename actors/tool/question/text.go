@@ -17,7 +17,7 @@ const ellipsis = "…"
 // stopWords and stopHan say nothing about the subject of a text.
 var stopWords = strings.Fields("a an the of in on at to for from by with as and or but so than then that this these those it its " +
 	"is are was were be been has have had do does did can will he she they his her their i we you my our s " +
-	"who whom whose what which when where why how many much both neither same yes no not true false")
+	"who whom whose what which when where why how many much both same yes no not true false")
 
 const stopHan = "的了是在有和与吗呢什么多少哪谁几怎如何个不否对没"
 
