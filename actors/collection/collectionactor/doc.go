@@ -1,7 +1,7 @@
 // Package collectionactor stores collections, and searches them on any node.
 //
-//	Add, Remove ─► plan ─► begin ─► write new segments ─► commit ─► the driver deletes old segments
-//	                         └─ abort, or no commit in time ──────► the driver deletes new segments
+//	Add, Remove ─► plan ─► begin ─► write new segments ─► commit ─► driver deletes old segments
+//	                         └─ abort, or no commit in time ──────► driver deletes new segments
 //
 //	driver ─► embedding tasks ─► the same steps, which replace a segment by one with vectors
 //	Search ─► state of the actor ─► segments (cached on this node) ─► index
