@@ -7,6 +7,8 @@
 //	              ▲                                      │
 //	              └──── no ──── do the passages support the answer? ──── yes ─► answer, citations
 //
+// A comparison of two dates is split into two such questions, and code compares the years.
+//
 // Each search and each reading is a subtask of a flow. If a search finds nothing new, or after
 // turnsMax readings, the task says that it found no answer.
 //

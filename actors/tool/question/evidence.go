@@ -3,6 +3,7 @@ package question
 import (
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // verdict says how an answer relates to its passages. The checks compare terms. They catch invented
@@ -20,6 +21,13 @@ const (
 var refusal = regexp.MustCompile(`(?i)^(unknown|n/a|unclear)\.?$|^no (answer|information|passage)|` +
 	`\bnot (mentioned|specified|stated|provided|found|given|known)\b|(cannot|can't) be (determined|answered)|` +
 	`(do not|don't) know|未知|不知道|没有找到|未提及|没有提到|无法确定|无法回答`)
+
+// refuses tells whether a text says that there is no answer. If the evidence has the same words, as
+// in "laptops are not provided", the text repeats a fact instead.
+func refuses(text, evidence string) bool {
+	words := refusal.FindString(text)
+	return words != "" && (len(words) == len(text) || !strings.Contains(strings.ToLower(evidence), strings.ToLower(words)))
+}
 
 func (p *passage) content() string { return p.Title + "\n" + p.excerpt }
 
@@ -58,12 +66,12 @@ func usedPassages(question string, said reading, shown []passage) (used []passag
 
 // assess compares an answer with the passages that it rests on.
 func assess(question string, said reading, used []passage) verdict {
-	if !tokenPattern.MatchString(said.Answer) || refusal.MatchString(said.Answer) {
-		return unanswered
-	}
 	var evidence string
 	for i := range used {
 		evidence += used[i].content() + "\n"
+	}
+	if !tokenPattern.MatchString(said.Answer) || refuses(said.Answer, evidence) {
+		return unanswered
 	}
 	asked := termsOf(question)
 	claims := missingIn(question, termsOf(said.Answer))
@@ -75,7 +83,7 @@ func assess(question string, said reading, used []passage) verdict {
 		return unsupported
 	case !translated && countIn(evidence, asked) < min(2, (len(asked)+3)/4): // another subject
 		return unsupported
-	case len(claims) == 0 && refusal.MatchString(said.Reasoning):
+	case len(claims) == 0 && refuses(said.Reasoning, evidence):
 		return unanswered
 	case len(claims) == 0: // It is yes, no or one of the choices in the question, so the facts count.
 		if 3*countIn(evidence, facts) >= len(facts) {

@@ -54,37 +54,63 @@ type inquiry struct {
 	warnings []string
 }
 
+// finding is an answer with the passages that support it. Without one, said.Answer is empty.
+type finding struct {
+	said     reading
+	used     []passage
+	rejected bool // The model proposed an answer that the passages do not support.
+}
+
+func newInquiry(r flow.Run, question string) *inquiry {
+	return &inquiry{run: r, question: question, found: map[string][]collection.Passage{}, read: map[string]int{}}
+}
+
 func answer(ctx context.Context, r flow.Run) (flow.Output, error) {
-	q := &inquiry{run: r, question: r.Task().Spec.Prompt, found: map[string][]collection.Passage{}, read: map[string]int{}}
-	queries, rejected := []string{q.question}, ""
+	q := newInquiry(r, r.Task().Spec.Prompt)
+	found, err := q.compareDates(ctx)
+	if err == nil && found.said.Answer == "" {
+		found, err = q.resolve(ctx)
+	}
+	switch {
+	case err != nil:
+		return flow.Output{}, err
+	case found.said.Answer == "":
+		return q.giveUp(found.rejected)
+	}
+	return q.finish(ctx, found.said, found.used)
+}
+
+// resolve searches and reads until the passages support an answer.
+func (q *inquiry) resolve(ctx context.Context) (finding, error) {
+	queries, rejected := []string{q.question}, false
 	for turn := 1; turn <= turnsMax; turn++ {
 		passages, err := q.gather(ctx, turn, queries)
 		if err != nil {
-			return flow.Output{}, err
+			return finding{}, err
 		}
 		if len(passages) == 0 {
 			break
 		}
 		said, err := q.ask(ctx, turn, passages)
 		if err != nil {
-			return flow.Output{}, err
+			return finding{}, err
 		}
 		used := usedPassages(q.question, said, passages)
 		switch verdict := assess(q.question, said, used); verdict {
 		case supported:
-			return q.finish(ctx, said, used)
+			return finding{said: said, used: used}, nil
 		case inferred:
 			q.warn("the cited passages do not state the answer in these words: the model has computed or translated it")
-			return q.finish(ctx, said, used)
+			return finding{said: said, used: used}, nil
 		case unsupported:
-			rejected = said.Answer
+			rejected = true
 		case unanswered:
 		}
 		q.kept = used[:min(len(used), keptMax)]
 		// A small model often names no query. Its reasoning then says what it has found so far.
 		queries = []string{cmp.Or(strings.TrimSpace(said.Search), lastSentence(said.Reasoning)), q.question}
 	}
-	return q.giveUp(rejected)
+	return finding{rejected: rejected}, nil
 }
 
 // gather returns the passages for a reading, or none if the queries find nothing new. It uses the
@@ -195,7 +221,7 @@ func (q *inquiry) finish(ctx context.Context, said reading, used []passage) (out
 
 // giveUp says that there is no answer. A task with a JSON format fails, because any value in that
 // format would look like an answer.
-func (q *inquiry) giveUp(rejected string) (flow.Output, error) {
+func (q *inquiry) giveUp(rejected bool) (flow.Output, error) {
 	text := noAnswer
 	if isChinese(q.question) {
 		text = noAnswerChinese
@@ -203,7 +229,7 @@ func (q *inquiry) giveUp(rejected string) (flow.Output, error) {
 	if q.wantsJSON() {
 		return flow.Output{}, &task.FlowFailure{Failure: task.Failure{Kind: fault.NotFound.String(), Message: text}}
 	}
-	if rejected != "" {
+	if rejected {
 		q.warn("the model proposed an answer that the passages do not support; the subtasks have it")
 	}
 	return flow.Output{Text: text, Warning: strings.Join(q.warnings, "; ")}, nil

@@ -181,3 +181,14 @@ func TestCitationsHaveTheTextThatFitted(t *testing.T) {
 	require.Contains(t, last, strings.Join(strings.Fields(citations[0].Text), " "))
 	require.Equal(t, 1, strings.Count(last, "\nQuestion:"), "a passage stays on its line")
 }
+
+func TestAssessDecimalsAndNegativeFacts(t *testing.T) {
+	const text = "The late fee is 0.50% of the invoice. Laptops are not provided to contractors."
+	used := []passage{{collection.Passage{Title: "Terms", Text: text}, text}}
+	for answer, want := range map[string]verdict{"0.5%": supported, "0.05%": unsupported, "5.0%": unsupported, "50%": unsupported} {
+		require.Equal(t, want, assess("What is the late fee?", reading{Answer: answer}, used), answer)
+	}
+	const fact = "Laptops are not provided to contractors."
+	require.Equal(t, supported, assess("What about laptops for contractors?", reading{Answer: fact}, used))
+	require.Equal(t, supported, assess("Do contractors get laptops?", reading{Reasoning: fact, Answer: "No"}, used))
+}

@@ -23,7 +23,7 @@ const stopHan = "的了是在有和与吗呢什么多少哪谁几怎如何个不
 
 var (
 	// A token is a run of Chinese characters, a number or a word.
-	tokenPattern = regexp.MustCompile(`\p{Han}+|\p{Nd}+(?:,\p{Nd}{3})*|(?:[^\P{L}\p{Han}]\p{M}*)+`)
+	tokenPattern = regexp.MustCompile(`\p{Han}+|\p{Nd}+(?:,\p{Nd}{3})*(?:\.\p{Nd}+)*|(?:[^\P{L}\p{Han}]\p{M}*)+`)
 
 	// A period after an initial or a short abbreviation does not end a sentence.
 	sentenceEnd = regexp.MustCompile(`(?:\p{L}{3}|[\p{Nd})"”])[.!?]["”]?\s+|[。！？]|\n`)
@@ -41,7 +41,7 @@ func termsOf(text string) (terms []string) {
 				}
 			}
 		case unicode.IsDigit(first):
-			terms = append(terms, cmp.Or(strings.TrimLeft(strings.ReplaceAll(token, ",", ""), "0"), "0"))
+			terms = append(terms, numberTerms(token)...)
 		case !slices.Contains(stopWords, token):
 			runes := []rune(token)
 			if len(runes) > 3 && runes[len(runes)-1] == 's' {
@@ -52,6 +52,20 @@ func termsOf(text string) (terms []string) {
 	}
 	slices.Sort(terms)
 	return slices.Compact(terms)
+}
+
+// numberTerms writes a number without separators and needless zeros. A token with several points,
+// like a date, is several numbers.
+func numberTerms(token string) []string {
+	parts := strings.Split(strings.ReplaceAll(token, ",", ""), ".")
+	fraction := ""
+	if len(parts) == 2 {
+		parts, fraction = parts[:1], strings.TrimRight("."+parts[1], ".0")
+	}
+	for i, part := range parts {
+		parts[i] = cmp.Or(strings.TrimLeft(part, "0"), "0") + fraction
+	}
+	return parts
 }
 
 // missingIn returns those of the terms that a text lacks.
