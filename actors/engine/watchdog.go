@@ -47,7 +47,7 @@ func (d watchdog) run(parent context.Context, x *task.Work, ask func(context.Con
 
 // check returns why the request must stop, or renews its lease in time.
 func (d watchdog) check(ctx context.Context, x *task.Work, sent time.Time) error {
-	if !x.Record.Lane().IsFlow() { // A flow waits for subtasks, which have their own limits.
+	if x.Limit != task.NoLimit {
 		t := d.progress.timing(sent)
 		t.timeout, t.limit, t.try = x.Timeout, x.Limit, x.Record.Tries
 		if err := t.overdue(); err != nil {

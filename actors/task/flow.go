@@ -1,8 +1,10 @@
 package task
 
 import (
+	"math"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A flow is a question that is answered by subtasks. Its attempt runs as a tool: it submits the
@@ -20,6 +22,9 @@ const FlowKind = "flow"
 
 // FlowQueues is the model with which an engine offers to run all flows.
 const FlowQueues = FlowKind + ":*"
+
+// NoLimit is the Work.Limit of a flow. It waits for subtasks, which have their own time limits.
+const NoLimit = time.Duration(math.MaxInt64)
 
 // FlowTool is a kind of tool that runs as a flow. The method Queue of such a tool is not used.
 type FlowTool interface {

@@ -47,7 +47,7 @@ func TestAnAddedKindIsCheckedLikeTheOthers(t *testing.T) {
 		`{"recall":{"max_bytes":-1}}`:                 "steps[0].recall.max_bytes: is -1",
 		`{"recall":{"timeout":"-1s"}}`:                "steps[0]: has a timeout that is negative",
 		`{"recall":{"task":"{{ .steps.x.output }}"}}`: "steps[0].recall.task: is not a valid template",
-		`{"recall":{},"http":{"url":"http://h/"}}`:    "has more than one of prompt, map, http, wasm and recall",
+		`{"recall":{},"http":{"url":"http://h/"}}`:    " and recall: use only one of them",
 		`{"recall":{},"model":"m"}`:                   "steps[0]: is a tool, which can be combined only with",
 		long:                                          "the limit is 1048576",
 	} {

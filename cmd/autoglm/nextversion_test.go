@@ -41,7 +41,7 @@ var nextVersion = []mutant.Edit{
 	})`},
 
 	// A key in what gossip carries of a member.
-	{File: "cluster/members/meta.go", Old: "const metaFormat = 3", New: "const metaFormat = 4"},
+	{File: "cluster/members/meta.go", Old: "const metaFormat = 4", New: "const metaFormat = 5"},
 	{File: "cluster/members/meta.go", Old: "`json:\"k,omitempty\"`\n", New: "`json:\"k,omitempty\"`\n\tNext     string `json:\"x,omitempty\"`\n"},
 	{File: "cluster/members/meta.go", Old: "Knows: m.Knows}\n", New: "Knows: m.Knows, Next: \"next\"}\n"},
 

@@ -2,7 +2,6 @@ package taskactor
 
 import (
 	"log/slog"
-	"math"
 	"time"
 
 	"github.com/open-autoglm/autoglm/actors/outbound/backoff"
@@ -60,7 +59,7 @@ func (p *Policy) AttemptTimeout(r *task.Record) time.Duration {
 // timeout is fixed. A tool shows no progress, so its timeout is always fixed.
 func (p *Policy) attemptLimit(r *task.Record) time.Duration {
 	if r.Lane().IsFlow() {
-		return math.MaxInt64
+		return task.NoLimit
 	}
 	if !p.Renewable || r.Timeout() > 0 || r.Lane().Endpoint == task.EndpointTool {
 		return 0

@@ -43,6 +43,8 @@ func full(t testing.TB) task.Record {
 	r.Stages = []task.Stage{{Question: 1, Title: "<t>", First: 2, Count: 3, Ended: 2, Failed: 1, Tokens: r.Lost, Costs: r.LostCosts}}
 	r.Answers[0].Details = json.RawMessage(`{"d":"<>"}`)
 	spec.Report = &task.Report{Tables: []task.Table{{URL: "http://t/<>"}}, By: "<b>"}
+	spec.Checks = &task.Checks{Conditions: []string{"{a} < 1"}, Answer: "<a>", Values: map[string]string{"<k>": "<v>"}}
+	spec.Collection, spec.Confidence = "<c>", task.Choices{"<a>": {"<x>", "y"}}
 	v := reflect.ValueOf(r)
 	for i := range v.NumField() {
 		require.False(t, v.Field(i).IsZero(), "set Record.%s here", v.Type().Field(i).Name)
