@@ -90,5 +90,5 @@ func TestACanaryGetsItsPart(t *testing.T) {
 	require.Nil(t, e.Canary)
 	require.Equal(t, "done", canary(50).Change.State)
 	change(t, n, "DELETE", "/v1/engines/gpu", nil)
-	require.Len(t, n.sys.Engines(), 2, "nothing of it is left beside echo and the tools")
+	require.Len(t, n.sys.Engines(), 1+n.tools, "nothing of it is left beside echo and the tools")
 }

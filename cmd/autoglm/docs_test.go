@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/open-autoglm/autoglm/actors/task"
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node"
 )
@@ -218,7 +219,7 @@ func (s *session) yaml(t *testing.T, text string) {
 	for _, m := range regexp.MustCompile(`\bpath: ([^\s,}]+)`).FindAllStringSubmatch(text, -1) {
 		s.write(t, m[1], "")
 	}
-	s.write(t, "node.yaml", text)
+	s.write(t, "node.yaml", regexp.MustCompile(`\$\{\w+\}`).ReplaceAllString(text, "value")) // of a variable
 	_, unknown, err := node.Load(filepath.Join(s.dir, "node.yaml"), nil, nil)
 	require.NoError(t, err)
 	require.Empty(t, unknown)
@@ -227,10 +228,22 @@ func (s *session) yaml(t *testing.T, text string) {
 func (s *session) json(t *testing.T, text string) {
 	var v map[string]any
 	require.NoError(t, json.Unmarshal([]byte(text), &v))
-	if v["steps"] != nil || v["prompt"] != nil {
-		s.write(t, "task.json", text)
-		s.console(t, "$ autoglm submit task.json")
+	if v["steps"] == nil && v["prompt"] == nil {
+		return
 	}
+	if strings.Contains(text, `"mcp"`) { // The node has no MCP server.
+		spec, err := task.ReadSpec([]byte(text))
+		require.NoError(t, err)
+		require.NoError(t, spec.Validate())
+		return
+	}
+	var commands string
+	if m := regexp.MustCompile(`"collection": "(\w+)"`).FindStringSubmatch(text); m != nil {
+		s.write(t, "page.txt", "A document.")
+		commands = "$ autoglm collection add " + m[1] + " page.txt\n"
+	}
+	s.write(t, "task.json", text)
+	s.console(t, commands+"$ autoglm submit task.json")
 }
 
 func (s *session) pycon(t *testing.T, text string) {

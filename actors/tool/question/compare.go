@@ -31,9 +31,10 @@ type split struct {
 	QuestionB string `json:"question_b"`
 }
 
+// splitFormat takes the constraints of the two choices.
 const splitFormat = `{"type":"json_schema","json_schema":{"name":"split","strict":true,"schema":{"type":"object","properties":{` +
-	`"a":{"type":"string","maxLength":200},"question_a":{"type":"string","maxLength":300},` +
-	`"b":{"type":"string","maxLength":200},"question_b":{"type":"string","maxLength":300}},` +
+	`"a":{"type":"string",%s},"question_a":{"type":"string","maxLength":300},` +
+	`"b":{"type":"string",%s},"question_b":{"type":"string","maxLength":300}},` +
 	`"required":["a","question_a","b","question_b"],"additionalProperties":false}}}`
 
 var splitExamples = []task.Message{
@@ -42,9 +43,9 @@ var splitExamples = []task.Message{
 	{Role: "user", Content: "Which bridge opened later, Elm Bridge or Tarn Bridge?"},
 	{Role: "assistant", Content: `{"a":"Elm Bridge","question_a":"When did Elm Bridge open?",` +
 		`"b":"Tarn Bridge","question_b":"When did Tarn Bridge open?"}`},
-	{Role: "user", Content: "Which novel has the younger author, Grey Harbour or Salt?"},
+	{Role: "user", Content: "Which novel has the younger author, Grey Harbour or Quiet Waters?"},
 	{Role: "assistant", Content: `{"a":"Grey Harbour","question_a":"When was the author of Grey Harbour born?",` +
-		`"b":"Salt","question_b":"When was the author of Salt born?"}`},
+		`"b":"Quiet Waters","question_b":"When was the author of Quiet Waters born?"}`},
 }
 
 // mayCompareDates tells whether it is worth asking the model to split a question.
@@ -85,7 +86,11 @@ func (q *inquiry) compareDates(ctx context.Context) (finding, error) {
 	}
 	spec := flow.Question(q.run)
 	spec.Messages = append(slices.Clone(splitExamples), task.Message{Role: "user", Content: q.question})
-	spec.Format, spec.Stop, spec.MaxTokens = json.RawMessage(splitFormat), nil, 0
+	a, b := `"maxLength":200`, `"maxLength":200`
+	if choices := choicesOf(q.question); choices != nil {
+		a, b = enumOf(choices[0]), enumOf(choices[1])
+	}
+	spec.Format, spec.Stop, spec.MaxTokens = fmt.Appendf(nil, splitFormat, a, b), nil, 0
 	results, err := q.run.Do(ctx, flow.StageOf("split the comparison", spec))
 	if err != nil {
 		return finding{}, err
@@ -101,7 +106,8 @@ func (q *inquiry) compareDates(ctx context.Context) (finding, error) {
 	for i, question := range []string{s.QuestionA, s.QuestionB} {
 		part := newInquiry(q.run, question)
 		found, err := part.resolve(ctx)
-		if years[i] = yearOf(found.said.Answer); err != nil || years[i] == 0 {
+		if years[i] = yearOf(found.said.Answer); err != nil || years[i] == 0 || slices.Contains(part.warnings, inferredWarning) {
+			q.warn(fmt.Sprintf("no year was found for %q, so the comparison is not checked", question))
 			return finding{}, err
 		}
 		for _, warning := range part.warnings {

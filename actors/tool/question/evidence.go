@@ -56,12 +56,31 @@ func usedPassages(question string, said reading, shown []passage) (used []passag
 			chosen[best] = true
 		}
 	}
+	if i := linkedSource(missingIn(question, termsOf(said.Answer)), shown, chosen); i >= 0 {
+		chosen[i] = true
+	}
 	for i, p := range shown {
 		if chosen[i] {
 			used = append(used, p)
 		}
 	}
 	return used
+}
+
+// linkedSource finds the passage of an answer whose second step the model did not cite. It has all
+// claims that the chosen passages lack, and one of those names its title. The result is -1 if there
+// is none.
+func linkedSource(claims []string, shown []passage, chosen []bool) int {
+	var evidence string
+	for i := range shown {
+		if chosen[i] {
+			evidence += shown[i].content() + "\n"
+		}
+	}
+	lacking := missingIn(evidence, claims)
+	return slices.IndexFunc(shown, func(p passage) bool {
+		return len(lacking) > 0 && p.Title != "" && strings.Contains(evidence, p.Title) && len(missingIn(p.content(), lacking)) == 0
+	})
 }
 
 // assess compares an answer with the passages that it rests on.
@@ -102,4 +121,17 @@ func assess(question string, said reading, used []passage) verdict {
 		return inferred
 	}
 	return unsupported
+}
+
+// stopsEarly tells whether an answer names a fact of an earlier step of its reasoning, and not what
+// the last step adds. Small models often answer with the person that they had to find first.
+func stopsEarly(question string, said reading) bool {
+	sentences := sentencesOf(strings.TrimSpace(said.Reasoning))
+	claims := missingIn(question, termsOf(said.Answer))
+	if len(sentences) < 2 || len(claims) == 0 {
+		return false
+	}
+	earlier := strings.Join(sentences[:len(sentences)-1], "")
+	added := missingIn(question+"\n"+earlier, termsOf(sentences[len(sentences)-1]))
+	return len(added) > 0 && len(missingIn(earlier, claims)) == 0
 }

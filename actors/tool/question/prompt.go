@@ -1,9 +1,11 @@
 package question
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/task"
@@ -44,6 +46,10 @@ var examples = []task.Message{
 	{Role: "user", Content: "Question: Are both bridges in the same country?"},
 	{Role: "assistant", Content: `{"reasoning":"The Elm Bridge is in Canada. The Tarn Bridge is in Peru. ` +
 		`Canada and Peru are different.","answer":"No","passages":[1,2],"search":""}`},
+	{Role: "user", Content: "[1] Lund is a lake in Norway.\n[2] Fell Moor is a hill in northern Norway.\n\n" +
+		"Question: Are Lund and Fell Moor in the same country?"},
+	{Role: "assistant", Content: `{"reasoning":"Lund is in Norway. Fell Moor is in Norway. Both are in Norway.",` +
+		`"answer":"Yes","passages":[1,2],"search":""}`},
 	{Role: "user", Content: "[1] Grey Harbour is a 1994 novel by Mara Quill.\n[2] Grey Hill is a town in Wales.\n" +
 		"[3] Mara Quill (born 2 May 1950) is a writer from Cork.\n\nQuestion: Where is the author of Grey Harbour from?"},
 	{Role: "assistant", Content: `{"reasoning":"The author of Grey Harbour is Mara Quill. Mara Quill is from Cork.",` +
@@ -70,22 +76,49 @@ func readingTask(r flow.Run, question string, passages []passage) *task.Spec {
 var (
 	yesOrNo  = regexp.MustCompile(`(?i)^(is|are|was|were|do|does|did) [^?\n]+\?$`)
 	openEnd  = regexp.MustCompile(`(?i)\b(or|you|if|any|there|what|which|who|when|where|why|how)\b`)
-	oneOfTwo = regexp.MustCompile(`^(?:Which|Who) [^,?\n]+, ([^,?\n]+) or ([^,?\n]+)\?$`)
+	oneOfTwo = regexp.MustCompile(`^(?:Which|Who) [^,?\n]+(?:,| out of| between) ([^,?\n]+) (?:or|and) ([^,?\n]+)\?$`)
 )
+
+// choicesOf returns the two choices of a question, or nil if its form does not show them.
+func choicesOf(question string) []string {
+	m := oneOfTwo.FindStringSubmatch(question)
+	ors := strings.Count(question, " or ")
+	listed := ors == 1 && m != nil && strings.Contains(question, m[1]+" or "+m[2])
+	joined := ors == 0 && strings.Count(question, " and ") == 1 && !strings.Contains(question, ",")
+	if m == nil || !listed && !joined || joined && !mayCompareDates(question) {
+		return nil
+	}
+	return m[1:]
+}
+
+// enumOf returns the constraint of a schema that allows these texts, and the empty text.
+func enumOf(texts ...string) string {
+	list, _ := json.Marshal(append(slices.Clip(texts), "")) // Texts have a JSON form.
+	return `"enum":` + string(list)
+}
 
 // answerConstraint limits the answer to the choices of a question, or to none. Small models
 // otherwise answer with a name from their reasoning.
 func answerConstraint(question string) string {
-	var choices []string
-	if m := oneOfTwo.FindStringSubmatch(question); m != nil && strings.Count(question, " or ") == 1 {
-		choices = []string{m[1], m[2], ""}
-	} else if yesOrNo.MatchString(question) && !openEnd.MatchString(question) {
-		choices = []string{"Yes", "No", ""}
-	} else {
-		return `"maxLength":800`
+	if choices := choicesOf(question); choices != nil {
+		return enumOf(choices...)
 	}
-	list, _ := json.Marshal(choices) // Texts have a JSON form.
-	return `"enum":` + string(list)
+	if yesOrNo.MatchString(question) && !openEnd.MatchString(question) {
+		return enumOf("Yes", "No")
+	}
+	return `"maxLength":800`
+}
+
+// conclusionTask returns the subtask that answers the question from the reasoning alone.
+func conclusionTask(r flow.Run, question string, said reading) *task.Spec {
+	s := flow.Question(r)
+	s.Messages = []task.Message{
+		{Role: "system", Content: "Answer the question from the facts, in a few words and in the language of the question."},
+		{Role: "user", Content: "Facts: Brisk Ltd was founded by Ida Voss. She retired in 1998.\nQuestion: When did its founder retire?"},
+		{Role: "assistant", Content: "1998"},
+		{Role: "user", Content: fmt.Sprintf("Facts: %s\nQuestion: %s", said.Reasoning, question)}}
+	s.Stop, s.MaxTokens = nil, cmp.Or(s.MaxTokens, reasoningTokens)
+	return s
 }
 
 // formatTask returns the subtask that puts an answer into the response_format of the task.

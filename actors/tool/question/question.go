@@ -36,6 +36,8 @@ const (
 	noAnswerChinese = "在文档中没有找到答案。"
 )
 
+const inferredWarning = "the cited passages do not state the answer in these words: the model has computed or translated it"
+
 func init() { flow.Register(task.FlowQuestion, answer) }
 
 // passage is a search result with the part of it that the model reads.
@@ -95,12 +97,17 @@ func (q *inquiry) resolve(ctx context.Context) (finding, error) {
 		if err != nil {
 			return finding{}, err
 		}
+		if stopsEarly(q.question, said) {
+			if said.Answer, err = q.conclude(ctx, turn, said); err != nil {
+				return finding{}, err
+			}
+		}
 		used := usedPassages(q.question, said, passages)
 		switch verdict := assess(q.question, said, used); verdict {
 		case supported:
 			return finding{said: said, used: used}, nil
 		case inferred:
-			q.warn("the cited passages do not state the answer in these words: the model has computed or translated it")
+			q.warn(inferredWarning)
 			return finding{said: said, used: used}, nil
 		case unsupported:
 			rejected = true
@@ -176,6 +183,15 @@ func (q *inquiry) ask(ctx context.Context, turn int, passages []passage) (said r
 		err = json.Unmarshal([]byte(result.Text), &said)
 	}
 	return said, err
+}
+
+// conclude asks for the answer again, without the passages. If that fails, the answer stays.
+func (q *inquiry) conclude(ctx context.Context, turn int, said reading) (string, error) {
+	results, err := q.run.Do(ctx, flow.StageOf(fmt.Sprintf("turn %d: conclude", turn), conclusionTask(q.run, q.question, said)))
+	if err != nil || results[0].Failure != nil || results[0].Incomplete != "" {
+		return said.Answer, err
+	}
+	return strings.TrimSpace(results[0].Text), nil
 }
 
 // prompt runs a subtask that shows the passages. While they do not fit into the context, it halves

@@ -36,19 +36,20 @@ func TestAssess(t *testing.T) {
 		want     verdict
 		used     string
 	}{
-		"stated":           {born, reading{chain, "Graz", []int{1, 2}, ""}, supported, "ma"},
-		"wrong numbers":    {born, reading{chain, "In Graz.", []int{0, 3, 99}, ""}, supported, "ma"},
-		"invented name":    {born, reading{"Ann Lee was born in Linz.", "Linz", []int{1, 2}, ""}, unsupported, "ma"},
-		"invented year":    {"When did Ann Lee retire?", reading{"Ann Lee retired in 1911.", "1911", []int{2}, ""}, unsupported, "a"},
-		"another subject":  {"Where is the Blue Tower?", reading{"", "Assam", []int{3}, ""}, unsupported, "t"},
-		"no citation":      {born, reading{"", "Graz", nil, ""}, unsupported, ""},
-		"refusal":          {born, reading{"", "It is not mentioned.", nil, ""}, unanswered, ""},
-		"yes":              {"Was Ann Lee born in Graz?", reading{"Ann Lee was born in Graz.", "Yes", []int{2}, ""}, supported, "a"},
-		"no from silence":  {"Was Ann Lee tall?", reading{"The height of Ann Lee is not stated.", "No", []int{2}, ""}, unanswered, "a"},
-		"computed":         {"How old did Ann Lee get?", reading{"Ann Lee: 1920 - 1850 = 70.", "70", []int{2}, ""}, inferred, "a"},
-		"Chinese":          {"员工的年假有多少天？", reading{"员工每年有十五天年假。", "十五天", []int{4}, ""}, supported, "l"},
-		"invented Chinese": {"员工的年假有多少天？", reading{"员工有年假。", "二十天", []int{4}, ""}, unsupported, "l"},
-		"translated":       {"安·李出生在哪里？", reading{"她出生在格拉茨。", "格拉茨", []int{2}, ""}, inferred, "a"},
+		"stated":             {born, reading{chain, "Graz", []int{1, 2}, ""}, supported, "ma"},
+		"wrong numbers":      {born, reading{chain, "In Graz.", []int{0, 3, 99}, ""}, supported, "ma"},
+		"second step linked": {born, reading{"Red Mill has a builder.", "Graz", []int{1}, ""}, supported, "ma"},
+		"invented name":      {born, reading{"Ann Lee was born in Linz.", "Linz", []int{1, 2}, ""}, unsupported, "ma"},
+		"invented year":      {"When did Ann Lee retire?", reading{"Ann Lee retired in 1911.", "1911", []int{2}, ""}, unsupported, "a"},
+		"another subject":    {"Where is the Blue Tower?", reading{"", "Assam", []int{3}, ""}, unsupported, "t"},
+		"no citation":        {born, reading{"", "Graz", nil, ""}, unsupported, ""},
+		"refusal":            {born, reading{"", "It is not mentioned.", nil, ""}, unanswered, ""},
+		"yes":                {"Was Ann Lee born in Graz?", reading{"Ann Lee was born in Graz.", "Yes", []int{2}, ""}, supported, "a"},
+		"no from silence":    {"Was Ann Lee tall?", reading{"The height of Ann Lee is not stated.", "No", []int{2}, ""}, unanswered, "a"},
+		"computed":           {"How old did Ann Lee get?", reading{"Ann Lee: 1920 - 1850 = 70.", "70", []int{2}, ""}, inferred, "a"},
+		"Chinese":            {"员工的年假有多少天？", reading{"员工每年有十五天年假。", "十五天", []int{4}, ""}, supported, "l"},
+		"invented Chinese":   {"员工的年假有多少天？", reading{"员工有年假。", "二十天", []int{4}, ""}, unsupported, "l"},
+		"translated":         {"安·李出生在哪里？", reading{"她出生在格拉茨。", "格拉茨", []int{2}, ""}, inferred, "a"},
 	} {
 		used, ids := usedPassages(c.question, c.said, shown), ""
 		for _, p := range used {
@@ -65,6 +66,9 @@ func TestAssess(t *testing.T) {
 func TestAnswerConstraint(t *testing.T) {
 	for question, want := range map[string]string{
 		"Which mill is older, Red Mill or Elm Mill?": `"enum":["Red Mill","Elm Mill",""]`,
+		"Who is older out of Ann and Bo?":            `"enum":["Ann","Bo",""]`,
+		"Which road runs between Graz and Linz?":     `"maxLength":800`,
+		"Which is older, Salt or Tea and Cake?":      `"maxLength":800`,
 		"Are both mills in Graz?":                    `"enum":["Yes","No",""]`,
 		"Is the mill red or blue?":                   `"maxLength":800`,
 		"Do you know the builder?":                   `"maxLength":800`,
@@ -191,4 +195,19 @@ func TestAssessDecimalsAndNegativeFacts(t *testing.T) {
 	const fact = "Laptops are not provided to contractors."
 	require.Equal(t, supported, assess("What about laptops for contractors?", reading{Answer: fact}, used))
 	require.Equal(t, supported, assess("Do contractors get laptops?", reading{Reasoning: fact, Answer: "No"}, used))
+}
+
+func TestAnAnswerThatStopsEarlyIsAskedAgain(t *testing.T) {
+	const chain = "Red Mill was built by Ann Lee. She was born in Graz."
+	require.False(t, stopsEarly(born, reading{Reasoning: chain, Answer: "Graz"}))
+	found := map[string][]collection.Passage{born: {mill, ann}}
+	out, _, run, err := play(t, task.Spec{Prompt: born}, found, func(prompt string) flow.Result {
+		if strings.HasPrefix(prompt, "Facts: "+chain) {
+			return flow.Result{Text: "Graz"}
+		}
+		return jsonResult(reading{chain, "Ann Lee", []int{1, 2}, ""})
+	})
+	require.NoError(t, err)
+	require.Equal(t, "Graz", out.Text)
+	require.Contains(t, run.Titles, "turn 1: conclude")
 }
