@@ -56,9 +56,7 @@ func usedPassages(question string, said reading, shown []passage) (used []passag
 			chosen[best] = true
 		}
 	}
-	if i := linkedSource(missingIn(question, termsOf(said.Answer)), shown, chosen); i >= 0 {
-		chosen[i] = true
-	}
+	completeChain(question, said.Answer, shown, chosen)
 	for i, p := range shown {
 		if chosen[i] {
 			used = append(used, p)
@@ -67,20 +65,34 @@ func usedPassages(question string, said reading, shown []passage) (used []passag
 	return used
 }
 
-// linkedSource finds the passage of an answer whose second step the model did not cite. It has all
-// claims that the chosen passages lack, and one of those names its title. The result is -1 if there
-// is none.
-func linkedSource(claims []string, shown []passage, chosen []bool) int {
-	var evidence string
+// completeChain chooses the other passage of an answer with two steps, of which small models cite
+// only one. The first step is the passage that matches the question best. It names the title of the
+// second step, which has the answer.
+func completeChain(question, answer string, shown []passage, chosen []bool) {
+	asked, first, evidence := termsOf(question), 0, ""
 	for i := range shown {
+		if countIn(shown[i].content(), asked) > countIn(shown[first].content(), asked) {
+			first = i
+		}
 		if chosen[i] {
 			evidence += shown[i].content() + "\n"
 		}
 	}
+	if evidence == "" {
+		return
+	}
+	names := func(text string, p passage) bool { return p.Title != "" && strings.Contains(text, p.Title) }
+	claims := missingIn(question, termsOf(answer))
 	lacking := missingIn(evidence, claims)
-	return slices.IndexFunc(shown, func(p passage) bool {
-		return len(lacking) > 0 && p.Title != "" && strings.Contains(evidence, p.Title) && len(missingIn(p.content(), lacking)) == 0
-	})
+	for i, p := range shown {
+		fromFirst := i != first && names(shown[first].excerpt, p)
+		if len(lacking) > 0 && (fromFirst || names(evidence, p)) && len(missingIn(p.content(), lacking)) == 0 {
+			chosen[i], lacking = true, nil
+		}
+		if chosen[i] && fromFirst && countIn(p.content(), claims) > 0 {
+			chosen[first] = true
+		}
+	}
 }
 
 // assess compares an answer with the passages that it rests on.

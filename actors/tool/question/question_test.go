@@ -38,6 +38,7 @@ func TestAssess(t *testing.T) {
 	}{
 		"stated":             {born, reading{chain, "Graz", []int{1, 2}, ""}, supported, "ma"},
 		"wrong numbers":      {born, reading{chain, "In Graz.", []int{0, 3, 99}, ""}, supported, "ma"},
+		"first step linked":  {born, reading{"", "Graz", []int{2}, ""}, supported, "ma"},
 		"second step linked": {born, reading{"Red Mill has a builder.", "Graz", []int{1}, ""}, supported, "ma"},
 		"invented name":      {born, reading{"Ann Lee was born in Linz.", "Linz", []int{1, 2}, ""}, unsupported, "ma"},
 		"invented year":      {"When did Ann Lee retire?", reading{"Ann Lee retired in 1911.", "1911", []int{2}, ""}, unsupported, "a"},
