@@ -105,7 +105,7 @@ func (s *Server) readUploads(w http.ResponseWriter, r *http.Request) (uploads []
 	form := multipart.NewReader(&body, params["boundary"])
 	for {
 		part, err := form.NextPart()
-		if err == io.EOF {
+		if err == io.EOF { //nolint:errorlint // A wrapped io.EOF means that the body is cut off.
 			return uploads, nil
 		} else if err != nil {
 			return nil, malformed("", "the multipart body is not valid: %v", err)

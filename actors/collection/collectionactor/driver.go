@@ -100,7 +100,7 @@ func (s *Store) embedAndSweep(ctx context.Context, job *driver.Job, space string
 				continue // The timer of the actor repeats a failed sweep.
 			}
 			cancel()
-			<-ended
+			_ = <-ended //nolint:staticcheck // The embedding was stopped, so its error says nothing.
 			return s.deleteTasks(ctx, job.ID)
 		}
 	}

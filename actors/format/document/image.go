@@ -6,18 +6,18 @@ import (
 	"errors"
 	"image"
 	"image/color"
-	_ "image/gif" // Each of these imports registers a format for image.Decode.
+	_ "image/gif" // for image.Decode
 	"image/jpeg"
-	_ "image/png"
+	_ "image/png" // for image.Decode
 	"io"
 	"math"
 	"slices"
 
-	_ "golang.org/x/image/bmp"
+	_ "golang.org/x/image/bmp" // for image.Decode
 	"golang.org/x/image/draw"
 	"golang.org/x/image/math/f64"
-	_ "golang.org/x/image/tiff"
-	_ "golang.org/x/image/webp"
+	_ "golang.org/x/image/tiff" // for image.Decode
+	_ "golang.org/x/image/webp" // for image.Decode
 
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )

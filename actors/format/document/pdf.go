@@ -137,7 +137,7 @@ func (p *pdfReader) readPage(index int) error {
 				return Image{}, err
 			}
 			defer rendered.Cleanup()
-			return encodeImage(rendered.Result.Image)
+			return encodeImage(rgbaOf(rendered))
 		})
 		if err != nil {
 			return err
@@ -221,7 +221,7 @@ func (p *pdfReader) whyUnread(page requests.Page, hasText bool) (string, error) 
 		return "", err
 	}
 	defer preview.Cleanup()
-	if pixels := preview.Result.Image.Pix; bytes.Equal(pixels[4:], pixels[:len(pixels)-4]) { // All have one colour.
+	if pixels := rgbaOf(preview).Pix; bytes.Equal(pixels[4:], pixels[:len(pixels)-4]) { // All have one colour.
 		return "", nil
 	}
 	return unreadDrawing, nil
@@ -268,9 +268,14 @@ func (p *pdfReader) render(page requests.Page, dpi float64) (*responses.RenderPa
 	rendered, err := p.pdfium.RenderPageInPixels(&requests.RenderPageInPixels{
 		Page: page, Width: max(int(width*scale), 1), Height: max(int(height*scale), 1)})
 	if err == nil && rendered.Result.HasTransparency {
-		putOnWhite(rendered.Result.Image.Pix)
+		putOnWhite(rgbaOf(rendered).Pix)
 	}
 	return rendered, err
+}
+
+// rgbaOf returns the pixels of a page that was drawn in colour.
+func rgbaOf(r *responses.RenderPageInPixels) *image.RGBA {
+	return r.Result.Image //nolint:staticcheck // Its replacement has no concrete type.
 }
 
 // putOnWhite makes RGBA pixels opaque. PDFium does not multiply their colours by alpha.
