@@ -169,10 +169,12 @@ ORDER BY value DESC, name`
 func (v view) movers(c *column, p period) topic {
 	part := func(operator string) string {
 		call, value := "TOTAL", v.measure.rowSQL()
-		if v.measure.aggregate == count {
+		switch v.measure.aggregate {
+		case count:
 			value = "1"
-		} else if v.measure.aggregate == average {
+		case average:
 			call = "AVG"
+		default:
 		}
 		return call + "(CASE WHEN " + v.dateSQL() + operator + "'" + iso(p.start) + "' THEN " + value + " END)"
 	}

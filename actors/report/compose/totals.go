@@ -15,11 +15,13 @@ func (v view) totalsFact(others []*column) *fact {
 	m := v.measure
 	selects := []string{"COUNT(*) AS row_count", m.round(m.sql()) + " AS value"}
 	add := func(m measure, name string) { selects = append(selects, m.round(m.sql())+" AS "+name) }
-	if m.aggregate == sum {
+	switch m.aggregate {
+	case sum:
 		add(m.as(average), "average")
-	} else if m.aggregate == average {
+	case average:
 		add(m.as(minimum), "minimum")
 		add(m.as(maximum), "maximum")
+	default:
 	}
 	if v.date != nil {
 		selects = append(selects, "MIN("+v.daySQL()+") AS first_date", "MAX("+v.daySQL()+") AS last_date")

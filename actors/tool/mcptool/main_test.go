@@ -87,6 +87,7 @@ func newTestServer() *mcp.Server {
 		"crash": func(context.Context, request) (string, error) { panic("the tool has a bug") },
 		"offers": func(_ context.Context, r request) (string, error) {
 			c := r.ClientCapabilities()
+			//nolint:staticcheck // Sampling is deprecated, but servers can still ask for it.
 			return fmt.Sprint(c.Sampling != nil, c.RootsV2 != nil, c.Elicitation != nil), nil
 		},
 	} {
