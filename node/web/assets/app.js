@@ -1,47 +1,73 @@
 // The frame of all pages: navigation, sign-in, and which page an address shows.
 
-import { h } from './lib/dom.js';
+import { h, verbatim } from './lib/dom.js';
 import { problemOf } from './lib/api.js';
 import { isTemporary, proof, proofName } from './lib/credentials.js';
+import { language, locale, rich, switchLanguage, t } from './lib/i18n.js';
 import { parse, to } from './lib/route.js';
 import { refreshTimes } from './lib/format.js';
 import { caller, closeSession, may, openSession, refresh } from './lib/session.js';
 import { say } from './parts/dialog.js';
+import { showError } from './parts/form-error.js';
 import { loading, trouble } from './parts/notice.js';
 
 /** @typedef {import('./lib/route.js').Route} Route */
 /** @typedef {HTMLElement & { route: Route }} Page a page shows what its route says, and gets a new one when only the query changes */
-/** @typedef {{ name: string, title: string, load: () => Promise<unknown>, group?: string, shown?: () => boolean }} Entry */
+/**
+ * @typedef {{ name: string, title: string, load: () => Promise<unknown>, group?: string,
+ *   shown?: () => boolean }} Entry
+ */
 
-/** @type {Entry[]} the element of a page is ag-page-NAME */
+const operations = t('Operations');
+const cluster = { group: t('Cluster'), shown: () => may('read', true) };
+const administration = { group: t('Administration'), shown: () => may('admin') };
+
+/** @type {Entry[]} the element of a page is ag-page-NAME; pages with a group are for operators */
 const pages = [
-  { name: 'overview', title: 'Overview', load: () => import('./pages/overview.js') },
-  { name: 'tasks', title: 'Tasks', load: () => import('./pages/tasks.js') },
-  { name: 'batches', title: 'Batches and tables', load: () => import('./pages/batches.js') },
-  { name: 'playground', title: 'Playground', load: () => import('./pages/playground.js'), shown: () => may('submit') },
-  { name: 'schedules', title: 'Schedules', load: () => import('./pages/schedules.js') },
-  { name: 'cluster', title: 'Nodes and shards', load: () => import('./pages/cluster.js'), group: 'Cluster', shown: () => may('read', true) },
-  { name: 'engines', title: 'Engines', load: () => import('./pages/engines.js'), group: 'Cluster', shown: () => may('read', true) },
-  { name: 'sources', title: 'Sources', load: () => import('./pages/sources.js'), group: 'Cluster', shown: () => may('read', true) },
-  { name: 'sinks', title: 'Sinks', load: () => import('./pages/sinks.js'), group: 'Cluster', shown: () => may('read', true) },
-  { name: 'access', title: 'Access', load: () => import('./pages/access.js'), group: 'Administration', shown: () => may('admin') },
-  { name: 'audit', title: 'Audit log', load: () => import('./pages/audit.js'), group: 'Administration', shown: () => may('admin') },
+  { name: 'home', title: t('Home'), load: () => import('./pages/home.js') },
+  { name: 'batches', title: t('Tables'), load: () => import('./pages/batches.js') },
+  { name: 'reports', title: t('Reports'), load: () => import('./pages/reports.js') },
+  { name: 'documents', title: t('Documents'), load: () => import('./pages/documents.js') },
+  { name: 'schedules', title: t('Schedules'), load: () => import('./pages/schedules.js') },
+  { name: 'overview', title: t('Overview'), load: () => import('./pages/overview.js'), group: operations },
+  { name: 'tasks', title: t('Tasks'), load: () => import('./pages/tasks.js'), group: operations },
+  { name: 'playground', title: t('Playground'), load: () => import('./pages/playground.js'), group: operations,
+    shown: () => may('submit') },
+  { name: 'usage', title: t('Usage and budgets'), load: () => import('./pages/usage.js'), group: operations },
+  { name: 'cluster', title: t('Nodes and shards'), load: () => import('./pages/cluster.js'), ...cluster },
+  { name: 'engines', title: t('Engines'), load: () => import('./pages/engines.js'), ...cluster },
+  { name: 'sources', title: t('Sources'), load: () => import('./pages/sources.js'), ...cluster },
+  { name: 'sinks', title: t('Sinks'), load: () => import('./pages/sinks.js'), ...cluster },
+  { name: 'access', title: t('Access'), load: () => import('./pages/access.js'), ...administration },
+  { name: 'audit', title: t('Audit log'), load: () => import('./pages/audit.js'), ...administration },
+  { name: 'settings', title: t('Settings'), load: () => import('./pages/settings.js'), ...administration, shown: cluster.shown },
 ];
 
 const main = h('main', { id: 'content', tabindex: -1 });
-const nav = h('nav', { 'aria-label': 'Pages', hidden: true });
+const nav = h('nav', { 'aria-label': t('Pages'), hidden: true });
+
+function languageSwitch() {
+  const other = language === 'zh' ? 'en' : 'zh';
+  return h('button', { type: 'button', class: 'quiet', lang: other, translate: 'no', onclick: () => switchLanguage(other) },
+    other === 'zh' ? '中文' : 'English');
+}
 
 function drawNav() {
   const now = parse(location.hash).page;
-  let group = '';
-  const links = pages.filter((p) => p.shown?.() ?? true).flatMap((p) => {
-    const head = p.group && p.group !== group ? [h('div', { class: 'group' }, p.group)] : [];
-    group = p.group ?? group;
-    return [...head, h('a', { href: to(p.name), 'aria-current': p.name === now && 'page' }, p.title)];
-  });
+  const visible = pages.filter((p) => p.shown?.() ?? true);
+  const link = (/** @type {Entry} */ p) => h('a', { href: to(p.name), 'aria-current': p.name === now && 'page' }, p.title);
+  const groups = visible.filter((p) => p.group).flatMap((p, i, all) => [
+    p.group !== all[i - 1]?.group && h('div', { class: 'group' }, p.group), link(p)]);
   const who = caller();
-  nav.replaceChildren(h('a', { class: 'brand', href: to('overview'), 'aria-label': 'Open-AutoGLM' }, h('img', { src: 'assets/icon.svg', alt: '' }), h('span', {}, 'Open-AutoGLM')), ...links,
-    h('div', { class: 'who' }, who.open ? 'No API key required' : [h('div', {}, who.name || who.key || '', ` (${who.role}, tenant ${who.tenant})`), h('button', { type: 'button', class: 'quiet', onclick: signOut }, 'Sign out')]));
+  const account = who.open ? h('div', {}, t('No API key required')) : h('div', {}, rich('{name} ({role}, tenant {tenant})',
+    { name: verbatim(who.name || who.key || ''), role: verbatim(who.role), tenant: verbatim(who.tenant) }));
+  const menu = h('button', { type: 'button', class: 'menu quiet', 'aria-expanded': 'false', 'aria-controls': 'more-pages' }, t('More'));
+  menu.addEventListener('click', () => { menu.ariaExpanded = String(menu.ariaExpanded !== 'true'); });
+  nav.replaceChildren(
+    h('a', { class: 'brand', href: to('home') }, h('img', { src: 'assets/icon.svg', alt: '' }), verbatim('Open-AutoGLM')),
+    h('div', { class: 'jobs' }, visible.filter((p) => !p.group).map(link)), menu,
+    h('div', { id: 'more-pages' }, groups, h('div', { class: 'who' }, account, languageSwitch(),
+      !who.open && h('button', { type: 'button', class: 'quiet', onclick: signOut }, t('Sign out')))));
 }
 
 /** @type {string} page and id of what is shown */
@@ -58,9 +84,9 @@ async function show() {
     return;
   }
   shown = place;
-  document.title = `${route.id || entry?.title || 'Not found'} – Open-AutoGLM`;
+  document.title = `${route.id || entry?.title || t('Page not found')} – Open-AutoGLM`;
   if (!entry) {
-    main.replaceChildren(h('h1', {}, 'Page not found'), h('p', {}, h('a', { href: to('overview') }, 'Go to the overview')));
+    main.replaceChildren(h('h1', {}, t('Page not found')), h('p', {}, h('a', { href: to('home') }, t('Go to the first page'))));
     return;
   }
   const wait = setTimeout(() => main.replaceChildren(loading()), 150);
@@ -83,7 +109,7 @@ async function signOut() {
   try {
     await closeSession();
   } catch {
-    say('This browser is signed out, but the cluster did not confirm it.');
+    say(t('This browser is signed out, but the cluster did not confirm it.'));
   }
   signIn();
 }
@@ -98,16 +124,17 @@ function signIn() {
   nav.hidden = true;
   const errors = h('div');
   const key = h('input', { type: 'password', name: 'key', autocomplete: 'current-password', required: true });
-  const form = h('form', { class: 'sign-in' }, h('h1', {}, 'Open-AutoGLM'), h('p', { class: 'faint' }, 'Sign in with an API key of this cluster.'),
-    h('label', {}, h('span', {}, 'API key'), key), errors, h('button', { class: 'primary' }, 'Sign in'));
+  const form = h('form', { class: 'sign-in' }, h('h1', {}, 'Open-AutoGLM'),
+    h('p', { class: 'faint' }, t('Sign in with an API key of this cluster.')),
+    h('label', {}, h('span', {}, t('API key')), key), errors, h('button', { class: 'primary' }, t('Sign in')), ' ', languageSwitch());
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
     try {
       await openSession(key.value);
-      if (isTemporary()) say('No session can be stored at the moment. You are signed in until you reload this page.');
+      if (isTemporary()) say(t('No session can be stored at the moment. You are signed in until you reload this page.'));
       await start();
     } catch (err) {
-      errors.replaceChildren(trouble(err));
+      showError(form, errors, err);
     }
   });
   main.replaceChildren(form);
@@ -122,7 +149,7 @@ async function start() {
     if (own !== turn) return undefined;
     if (problemOf(err).status === 401) return signIn();
     main.replaceChildren(trouble(err, start));
-    if (proof() && problemOf(err).status >= 500) main.append(h('button', { type: 'button', onclick: signIn }, 'Sign in again'));
+    if (proof() && problemOf(err).status >= 500) main.append(h('button', { type: 'button', onclick: signIn }, t('Sign in again')));
     setTimeout(() => own === turn && start(), 3000);
     return undefined;
   }
@@ -133,8 +160,9 @@ async function start() {
 /** @param {KeyboardEvent} event */
 function shortcuts(event) {
   const on = event.target instanceof Element ? event.target : null;
+  if (event.defaultPrevented || event.isComposing) return;
   if (event.ctrlKey || event.metaKey || event.altKey || on?.closest('dialog')) return;
-  const typing = on?.closest('input:not([type=checkbox]), textarea, select');
+  const typing = on?.closest('input:not([type=checkbox]), textarea, select, [contenteditable], [role=grid]');
   if (event.key === '/' && !typing) {
     event.preventDefault();
     const search = main.querySelector('input[type=search]');
@@ -144,7 +172,9 @@ function shortcuts(event) {
   if (event.key === 'Escape' && !typing && parse(location.hash).id) history.back();
 }
 
-document.body.append(h('a', { class: 'skip', href: '#content', onclick: (/** @type {Event} */ e) => { e.preventDefault(); main.focus(); } }, 'Skip to the content'), nav, main,
+document.documentElement.lang = locale;
+const skip = (/** @type {Event} */ e) => { e.preventDefault(); main.focus(); };
+document.body.append(h('a', { class: 'skip', href: '#content', onclick: skip }, t('Skip to the content')), nav, main,
   h('div', { id: 'messages', role: 'status', 'aria-live': 'polite' }));
 addEventListener('hashchange', () => nav.hidden || show());
 addEventListener('storage', (event) => event.key === proofName() && location.reload()); // Another tab signed in or out.

@@ -10,7 +10,7 @@ test('an address reproduces a view', () => {
   for (const id of ['a/b?c#d', '100 %', 'Zürich', '<b>']) assert.equal(parse(to('tasks', id)).id, id);
   const r = parse(to('tasks', '', { state: 'failed', model: '', 'metadata.job': 'a=b&c' }));
   assert.deepEqual([...r.query], [['state', 'failed'], ['metadata.job', 'a=b&c']]);
-  assert.equal(parse('').page, 'overview');
+  assert.equal(parse('').page, 'home');
   assert.equal(parse('#/tasks/100%').id, '100%');
 });
 

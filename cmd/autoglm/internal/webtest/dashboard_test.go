@@ -45,12 +45,17 @@ func TestTheDashboard(t *testing.T) {
 	}
 	given, err := json.Marshal(map[string]any{"urls": c.urls, "key": c.key, "control": c.control, "browser": browser, "shots": shots})
 	require.NoError(t, err)
-	cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "browser/dashboard.test.js")
-	cmd.Dir = web
-	cmd.Env = append(os.Environ(), "AUTOGLM_DASHBOARD="+string(given))
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	t.Logf("%s", out)
+	// The files share the cluster. The file operator is last, because it kills a node.
+	for _, name := range []string{"frame", "workspace", "operator"} {
+		t.Run(name, func(t *testing.T) {
+			cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "browser/"+name+".test.js")
+			cmd.Dir = web
+			cmd.Env = append(os.Environ(), "AUTOGLM_DASHBOARD="+string(given))
+			out, err := cmd.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+			t.Logf("%s", out)
+		})
+	}
 }
 
 // cluster is three nodes that ask for keys, with an engine.

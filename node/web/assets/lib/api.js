@@ -1,6 +1,7 @@
 // Requests to the public API of the node that served the page.
 
 import { credentialHeaders } from './credentials.js';
+import { t } from './i18n.js';
 
 /** @typedef {Record<string, string | number | boolean | undefined>} Query */
 
@@ -8,7 +9,8 @@ import { credentialHeaders } from './credentials.js';
 export class Problem extends Error {
   /**
    * @param {string} detail
-   * @param {{ status?: number, kind?: string, remedy?: string, requestID?: string }} [more]
+   * @param {{ status?: number, kind?: string, remedy?: string, requestID?: string,
+   *   field?: string, body?: any }} [more]
    */
   constructor(detail, more = {}) {
     super(detail);
@@ -16,6 +18,8 @@ export class Problem extends Error {
     this.kind = more.kind ?? '';
     this.remedy = more.remedy ?? '';
     this.requestID = more.requestID ?? '';
+    this.field = more.field ?? ''; // the part of the request that is wrong
+    this.body = more.body ?? {}; // the whole error as the node sent it
   }
 }
 
@@ -54,7 +58,8 @@ export async function request(method, path, o = {}) {
     });
   } catch (err) {
     if (o.signal?.aborted) throw err;
-    throw new Problem(late.aborted ? 'The node did not answer in time.' : 'The node does not answer.', { kind: 'offline', remedy: 'Check that it runs. This page tries again by itself.' });
+    throw new Problem(late.aborted ? t('The node did not answer in time.') : t('The node does not answer.'),
+      { kind: 'offline', remedy: t('Check that it runs. This page tries again by itself.') });
   }
   if (answer.ok) return answer;
   const problem = await refusal(answer);
@@ -67,8 +72,9 @@ async function refusal(answer) {
   const text = await answer.text();
   const p = parsed(text);
   const e = p.error ?? p; // OpenAI's routes have their own form
-  return new Problem(e.detail ?? e.message ?? e.title ?? `Status ${answer.status}`,
-    { status: answer.status, kind: e.kind ?? e.code ?? '', remedy: e.remedy ?? '', requestID: e.request_id ?? '' });
+  return new Problem(e.detail ?? e.message ?? e.title ?? t('Status {status}', { status: answer.status }),
+    { status: answer.status, kind: e.kind ?? e.code ?? '', remedy: e.remedy ?? '', requestID: e.request_id ?? '',
+      field: e.key ?? e.param ?? '', body: e });
 }
 
 /**
@@ -122,7 +128,8 @@ export function upload(file, progress) {
     form.append('file', file);
     const request = new XMLHttpRequest(); // fetch does not tell how much was sent
     request.upload.addEventListener('progress', (event) => { if (event.lengthComputable) progress(event.loaded / event.total); });
-    request.addEventListener('error', () => reject(new Problem('The upload was interrupted.', { remedy: 'Check the connection, and drop the file again.' })));
+    request.addEventListener('error', () => reject(new Problem(t('The upload was interrupted.'),
+      { remedy: t('Check the connection, and drop the file again.') })));
     request.addEventListener('load', async () => {
       if (request.status < 300) resolve(JSON.parse(request.responseText));
       else reject(await refusal(new Response(request.responseText, { status: request.status })));

@@ -29,6 +29,9 @@ export function h(tag, props = {}, ...children) {
   return element;
 }
 
+/** Marks text of users or models, which is never translated. @param {...Child} text */
+export const verbatim = (...text) => h('span', { translate: 'no' }, text);
+
 /**
  * @template {keyof SVGElementTagNameMap} K
  * @param {K} tag

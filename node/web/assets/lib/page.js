@@ -1,7 +1,9 @@
 // What all pages share: a route that may change while they are shown, titles, sections and facts, and a banner when the node does not answer.
 
 import { h } from './dom.js';
+import { t } from './i18n.js';
 import { live } from './live.js';
+import { explain } from './server-text.js';
 
 /** @typedef {import('./route.js').Route} Route */
 /** @typedef {import('./dom.js').Child} Child */
@@ -39,7 +41,7 @@ export class Page extends HTMLElement {
   /** Shows that data is old, until it is not. @param {Problem | null} problem */
   stale = (problem) => {
     this.#banner.hidden = !problem;
-    this.#banner.textContent = problem ? `${problem.message} ${problem.remedy}`.trim() : '';
+    this.#banner.textContent = problem ? explain(problem) : '';
   };
 }
 
@@ -63,7 +65,7 @@ export const facts = (pairs) => pairs.filter(([, v]) => v === 0 || v).flatMap(([
 /** Stops and starts all live data. */
 export function pauseButton() {
   const button = h('button', { type: 'button', onclick: () => { live.paused = !live.paused; draw(); } });
-  const draw = () => { button.textContent = live.paused ? 'Resume updates' : 'Pause updates'; };
+  const draw = () => { button.textContent = live.paused ? t('Resume updates') : t('Pause updates'); };
   draw();
   return button;
 }

@@ -10,7 +10,7 @@ export function parse(hash) {
   const text = hash.replace(/^#\/?/, '');
   const cut = text.indexOf('?');
   const [page = '', ...rest] = (cut < 0 ? text : text.slice(0, cut)).split('/');
-  return { page: page || 'overview', id: decode(rest.join('/')), query: new URLSearchParams(cut < 0 ? '' : text.slice(cut + 1)) };
+  return { page: page || 'home', id: decode(rest.join('/')), query: new URLSearchParams(cut < 0 ? '' : text.slice(cut + 1)) };
 }
 
 /** @param {string} text */

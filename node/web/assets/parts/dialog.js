@@ -1,7 +1,8 @@
 // Questions before something that cannot be undone, short forms, and messages that go by themselves.
 
 import { h } from '../lib/dom.js';
-import { trouble } from './notice.js';
+import { t } from '../lib/i18n.js';
+import { clearErrors, showError } from './form-error.js';
 
 /** @typedef {import('../lib/dom.js').Child} Child */
 /** @typedef {{ name: string, label: string, type?: string, value?: string, required?: boolean, hint?: string, options?: [string, string][], rows?: number, placeholder?: string }} Field options are pairs of value and text */
@@ -20,7 +21,9 @@ export const field = (f) => h('label', { class: f.type === 'checkbox' ? 'check' 
 
 /**
  * Asks once. The dialog stays open with the error if act fails.
- * @param {{ title: string, text?: Child | Child[], fields?: Field[], action: string, danger?: boolean, act: (values: Record<string, string>) => Promise<unknown> }} o
+ * @param {{ title: string, text?: Child | Child[], fields?: Field[], action: string,
+ *   danger?: boolean, names?: Record<string, string>,
+ *   act: (values: Record<string, string>) => Promise<unknown> }} o names is as for showError
  * @returns {Promise<boolean>} whether it was done
  */
 export function ask(o) {
@@ -30,18 +33,19 @@ export function ask(o) {
     const go = h('button', { class: o.danger ? 'danger' : 'primary' }, o.action);
     const form = h('form', {}, h('h2', {}, o.title), o.text && h('div', { class: 'text' }, o.text),
       (o.fields ?? []).map(field), errors,
-      h('div', { class: 'buttons' }, h('button', { type: 'button', onclick: () => dialog.close() }, 'Close'), go));
+      h('div', { class: 'buttons' }, h('button', { type: 'button', onclick: () => dialog.close() }, t('Close')), go));
     const dialog = h('dialog', { 'aria-label': o.title }, form);
     form.addEventListener('submit', async (event) => {
       event.preventDefault();
       go.disabled = true;
       errors.replaceChildren();
+      clearErrors(form);
       try {
         await o.act(Object.fromEntries([...new FormData(form)].map(([k, v]) => [k, String(v)])));
         done = true;
         dialog.close();
       } catch (err) {
-        errors.replaceChildren(trouble(err));
+        showError(form, errors, err, o.names);
       } finally {
         go.disabled = false;
       }

@@ -3,6 +3,8 @@
 import { address, at, get, problemOf, request } from '../lib/api.js';
 import { isTemporary } from '../lib/credentials.js';
 import { h } from '../lib/dom.js';
+import { t } from '../lib/i18n.js';
+import { explain } from '../lib/server-text.js';
 import { caller } from '../lib/session.js';
 import { say } from './dialog.js';
 
@@ -20,7 +22,8 @@ export function downloadLink(text, path, query) {
   const onclick = (event) => {
     if (caller().open) return; // The node requires no key, so the plain link works.
     event.preventDefault();
-    (isTemporary() ? saveWithKey : saveWithTicket)(path, query).catch((err) => say(`The download failed: ${problemOf(err).message}`));
+    (isTemporary() ? saveWithKey : saveWithTicket)(path, query)
+      .catch((err) => say(t('The download failed: {reason}', { reason: explain(problemOf(err)) })));
   };
   return h('a', { class: 'button', href: address(at(...path), query), download: '', onclick }, text);
 }

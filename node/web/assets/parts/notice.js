@@ -2,6 +2,8 @@
 
 import { h, svg } from '../lib/dom.js';
 import { problemOf } from '../lib/api.js';
+import { t } from '../lib/i18n.js';
+import { serverText } from '../lib/server-text.js';
 
 /** @typedef {import('../lib/dom.js').Child} Child */
 
@@ -11,12 +13,11 @@ import { problemOf } from '../lib/api.js';
  */
 export function trouble(err, again) {
   const p = problemOf(err);
-  return h('div', { class: 'notice bad', role: 'alert' }, h('p', {}, p.message), p.remedy && h('p', { class: 'remedy' }, sentence(p.remedy)),
-    p.requestID && p.status >= 500 && h('p', { class: 'faint' }, `Request ${p.requestID}`), again && h('button', { type: 'button', onclick: again }, 'Try again'));
+  return h('div', { class: 'notice bad', role: 'alert' }, h('p', {}, serverText(p.message)),
+    p.remedy && h('p', { class: 'remedy' }, serverText(p.remedy)),
+    p.requestID && p.status >= 500 && h('p', { class: 'faint' }, t('Request {id}', { id: p.requestID })),
+    again && h('button', { type: 'button', onclick: again }, t('Try again')));
 }
-
-/** @param {string} text */
-const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /**
  * @param {string} title
@@ -24,10 +25,11 @@ const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
  */
 export const empty = (title, ...next) => h('div', { class: 'notice' }, h('p', {}, title), ...next.map((n) => (n instanceof Node ? n : h('p', { class: 'faint' }, n))));
 
-export const loading = () => h('div', { class: 'notice faint', role: 'status' }, 'Loading…');
+export const loading = () => h('div', { class: 'notice faint', role: 'status' }, t('Loading…'));
 
 /** A command to copy. @param {string} text */
-export const command = (text) => h('div', { class: 'command' }, h('code', { tabindex: 0 }, text), copyButton(text, 'Copy the command'));
+export const command = (text) => h('div', { class: 'command' }, h('code', { tabindex: 0 }, text),
+  copyButton(text, t('Copy the command')));
 
 const sheets = 'M5.5 5.5v-3h8v8h-3M2.5 5.5h8v8h-8z';
 const tick = 'M3 8.5l3.5 3.5L13 4.5';

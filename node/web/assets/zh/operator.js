@@ -1,0 +1,5 @@
+// Chinese texts of the operator's pages.
+
+/** @type {Record<string, string>} */
+export default {
+};

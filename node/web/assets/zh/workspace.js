@@ -1,0 +1,5 @@
+// Chinese texts of the table workspace.
+
+/** @type {Record<string, string>} */
+export default {
+};
