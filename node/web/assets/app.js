@@ -9,6 +9,7 @@ import { refreshTimes } from './lib/format.js';
 import { caller, closeSession, may, openSession, refresh } from './lib/session.js';
 import { say } from './parts/dialog.js';
 import { showError } from './parts/form-error.js';
+import { NodeBanner } from './parts/node-banner.js';
 import { loading, trouble } from './parts/notice.js';
 
 /** @typedef {import('./lib/route.js').Route} Route */
@@ -45,6 +46,8 @@ const pages = [
 
 const main = h('main', { id: 'content', tabindex: -1 });
 const nav = h('nav', { 'aria-label': t('Pages'), hidden: true });
+/** @type {NodeBanner | undefined} exists while somebody is signed in */
+let banner;
 
 function languageSwitch() {
   const other = language === 'zh' ? 'en' : 'zh';
@@ -122,6 +125,7 @@ function signIn() {
   shown = '';
   nav.replaceChildren();
   nav.hidden = true;
+  banner?.remove();
   const errors = h('div');
   const key = h('input', { type: 'password', name: 'key', autocomplete: 'current-password', required: true });
   const form = h('form', { class: 'sign-in' }, h('h1', {}, 'Open-AutoGLM'),
@@ -154,6 +158,9 @@ async function start() {
     return undefined;
   }
   nav.hidden = false;
+  banner?.remove();
+  banner = new NodeBanner();
+  main.before(banner);
   return show();
 }
 

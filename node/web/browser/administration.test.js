@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { onlyHere, specOf, tally } from '../assets/lib/engines.js';
 import { classesOf, classText, sizeText, termsOf } from '../assets/lib/quota.js';
 import { isPrompt, planOf } from '../assets/lib/schedule.js';
-import { fold, shardState } from '../assets/lib/shards.js';
+import { fold, shardState, verdict } from '../assets/lib/shards.js';
 
 test('a shard is incomplete while a copy is missing, down or under way', () => {
   const replica = (node, more = {}) => ({ node, id: 1, voter: true, applied: 9, alive: true, ...more });
@@ -53,4 +53,29 @@ test('a quota is the same after its form', () => {
   assert.deepEqual(classesOf(classText(classes)), classes);
   assert.throws(() => classesOf('0-2 runing=4'), /0-2 runing=4/);
   assert.deepEqual(termsOf('acme', { running: '20', bytes: '50GB', queued: '', weight: '2', over: '', classes: '' }), { tenant: 'acme', hard: { running: 20, bytes: '50GB' }, weight: 2 });
+});
+
+test('a form of a quota keeps the limits that it has no field for', () => {
+  const old = { tenant: 'a', weight: 2, over: 'reject', classes: [{ priorities: '0', running: 1 }],
+    hard: { running: 4, cost_per_day: '5.00 USD' } };
+  assert.deepEqual(termsOf('a', { running: '', queued: '9', weight: '', over: '', classes: '' }, old),
+    { tenant: 'a', hard: { queued: 9, cost_per_day: '5.00 USD' } });
+  assert.deepEqual(termsOf('a', { tokens_per_day: '1000', cost_per_day: '' }, old), { ...old, hard: { running: 4, tokens_per_day: 1000 } });
+});
+
+test('a schedule with a recipe has no task', () => {
+  assert.deepEqual(planOf({ name: 'n', cron: '@daily', recipe: 'clean', input_file_id: 'file-1', callback_url: '', catch_up_max: '5' }),
+    { name: 'n', cron: '@daily', catch_up_max: 5, job: { recipe: 'clean', input_file_id: 'file-1' } });
+});
+
+test('the verdict says whether a node can be stopped', () => {
+  const whole = { copies: 3, fewest: 3, under_replicated: 0, fragile: 0, unowned: 0 };
+  for (const [change, want] of [
+    [{}, /any one node can be stopped/],
+    [{ copies: 1, fragile: 4 }, /no node can fail/],
+    [{ fragile: 4 }, /unavailable until it is back/],
+    [{ copies: 5, fewest: 4, under_replicated: 2 }, /^2 of 4 shards have fewer than 5 copies .minimum 4.: wait/],
+    [{ fewest: 2, under_replicated: 2, fragile: 2 }, /do not stop another node/],
+    [{ under_replicated: 3, unowned: 1 }, /^1 of 4 shards have no owner/],
+  ]) assert.match(verdict({ ...whole, ...change }, 4), want);
 });

@@ -1,13 +1,40 @@
 // What can be done with tasks, one by one.
 
-import { at, send } from './api.js';
+import { at, problemOf, send } from './api.js';
+import { t } from './i18n.js';
 
-/** @type {Record<string, { title: string, done: string, states: string[] }>} */
+/**
+ * @typedef {{ button: string, confirm: string, states: string[], one: string,
+ *   question: (n: number) => string, atLeast: (n: number) => string, done: (n: number) => string
+ * }} Action states are those of the tasks that allow the action
+ */
+
+/** @type {Record<string, Action>} */
 export const actions = {
-  cancel: { title: 'Cancel', done: 'cancelled', states: ['pending', 'running'] },
-  retry: { title: 'Retry', done: 'retried', states: ['failed'] },
-  delete: { title: 'Delete', done: 'deleted', states: ['completed', 'failed', 'cancelled'] },
+  cancel: {
+    button: t('tasks::Cancel…'), confirm: t('tasks::Cancel'), states: ['pending', 'running'], one: t('Cancel this task?'),
+    question: (n) => t('Cancel {n} {n|task|tasks}?', { n }),
+    atLeast: (n) => t('Cancel at least {n} {n|task|tasks}?', { n }),
+    done: (n) => t('{n} cancelled.', { n }),
+  },
+  retry: {
+    button: t('Retry…'), confirm: t('Retry'), states: ['failed'], one: t('Retry this task?'),
+    question: (n) => t('Retry {n} {n|task|tasks}?', { n }),
+    atLeast: (n) => t('Retry at least {n} {n|task|tasks}?', { n }),
+    done: (n) => t('{n} retried.', { n }),
+  },
+  delete: {
+    button: t('Delete…'), confirm: t('Delete'), states: ['completed', 'failed', 'cancelled'], one: t('Delete this task?'),
+    question: (n) => t('Delete {n} {n|task|tasks}?', { n }),
+    atLeast: (n) => t('Delete at least {n} {n|task|tasks}?', { n }),
+    done: (n) => t('{n} deleted.', { n }),
+  },
 };
+
+/** Returns what the dialogs of an action share. @param {string} name @param {Action} action */
+export const confirmation = (name, action) => ({
+  action: action.confirm, danger: name !== 'retry', fields: name === 'cancel' ? [{ name: 'reason', label: t('Reason') }] : [],
+});
 
 /**
  * @param {string} name of the action
@@ -28,7 +55,7 @@ export async function perform(name, ids, reason) {
       const path = at('tasks', id);
       await (name === 'cancel' ? send('POST', `${path}/cancel`, reason ? { reason } : {}) : send('DELETE', path));
     } catch (err) {
-      problems.push(err instanceof Error ? err.message : String(err));
+      problems.push(problemOf(err).message);
     }
   }));
   return { done: ids.length - problems.length, problems };

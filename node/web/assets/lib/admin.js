@@ -2,8 +2,10 @@
 
 import { problemOf } from './api.js';
 import { h } from './dom.js';
+import { t } from './i18n.js';
 import { poll } from './live.js';
 import { Page } from './page.js';
+import { go, to } from './route.js';
 import { say } from '../parts/dialog.js';
 import { trouble } from '../parts/notice.js';
 
@@ -70,5 +72,27 @@ export class AdminPage extends Page {
  */
 export const button = (text, onclick, about) => h('button', { type: 'button', class: 'quiet', onclick, 'aria-label': about && `${text} ${about}` }, text);
 
-/** @param {number} n @param {string} one @param {string} [many] */
-export const plural = (n, one, many = `${one}s`) => `${n.toLocaleString('en-US')} ${n === 1 ? one : many}`;
+/** Returns the main button of a page. @param {string} text @param {() => unknown} onclick */
+export const primary = (text, onclick) => h('button', { type: 'button', class: 'primary', onclick }, text);
+
+/**
+ * Returns a form that puts a tenant into the address of a page.
+ * @param {import('./route.js').Route} route
+ */
+export function tenantFilter(route) {
+  const tenant = h('input', { type: 'search', class: 'short', name: 'tenant', value: route.query.get('tenant') ?? '',
+    placeholder: t('Tenant'), 'aria-label': t('Tenant') });
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    go(to(route.page, '', { tenant: tenant.value.trim() }));
+  };
+  return h('form', { class: 'filters', role: 'search', onsubmit }, tenant, h('button', {}, t('verb::Filter')));
+}
+
+/**
+ * Returns a link for a row of tabs.
+ * @param {string} href
+ * @param {boolean} current
+ * @param {...import('./dom.js').Child} content
+ */
+export const tab = (href, current, ...content) => h('a', { href, 'aria-current': current && 'true' }, content);

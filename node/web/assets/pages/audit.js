@@ -1,11 +1,12 @@
 // Who did what, from where, and with which result.
 
-import { AdminPage } from '../lib/admin.js';
+import { AdminPage, tenantFilter } from '../lib/admin.js';
 import { get } from '../lib/api.js';
-import { h } from '../lib/dom.js';
-import { count, when } from '../lib/format.js';
+import { h, verbatim } from '../lib/dom.js';
+import { state, when } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
 import { heading, pauseButton } from '../lib/page.js';
-import { go, to } from '../lib/route.js';
+import { to } from '../lib/route.js';
 import { may } from '../lib/session.js';
 import { dataTable } from '../parts/data-table.js';
 import { empty, loading, trouble } from '../parts/notice.js';
@@ -17,7 +18,7 @@ import { empty, loading, trouble } from '../parts/notice.js';
  */
 
 /** @type {Record<string, string | undefined>} what is shown for authors that are no keys */
-const authors = { anonymous: 'no key', unknown: 'invalid key', 'config.source': 'configuration centre' };
+const authors = { anonymous: t('no key'), unknown: t('invalid key'), 'config.source': t('configuration centre') };
 
 const pageSize = 50;
 
@@ -28,21 +29,19 @@ class Audit extends AdminPage {
   #body = h('div', {}, loading());
   #next = h('div', { class: 'more' });
   #table = dataTable({
-    label: 'Audit log', key: (/** @type {Entry} */ e) => e.id, columns: [
-      { title: 'Time', cell: (e) => when(e.at) },
-      { title: 'Action', cell: (e) => e.act },
-      { title: 'On', cell: (e) => this.#object(e), class: 'wraps' },
-      { title: 'Tenant', cell: (e) => e.about || e.tenant },
-      { title: 'By', cell: author },
-      { title: 'From', cell: (e) => e.remote ?? '', class: 'wide-only' },
-      { title: 'Result', cell: (e) => (e.error ? h('span', { class: 'state failed' }, '✕ ', e.error) : e.ended_at ? h('span', { class: 'state completed' }, '✓ done') : h('span', { class: 'state pending', title: 'It was interrupted, but may have been carried out.' }, '◷ unknown')), class: 'wraps' },
+    label: t('Audit log'), key: (/** @type {Entry} */ e) => e.id, columns: [
+      { title: t('Time'), cell: (e) => when(e.at) },
+      { title: t('Action'), cell: (e) => e.act, verbatim: true },
+      { title: t('Object'), cell: (e) => this.#object(e), class: 'wraps', verbatim: true },
+      { title: t('Tenant'), cell: (e) => e.about || e.tenant, verbatim: true },
+      { title: t('audit::By'), cell: author },
+      { title: t('Address'), cell: (e) => e.remote ?? '', class: 'wide-only' },
+      { title: t('Result'), cell: result, class: 'wraps' },
     ],
   });
 
   build() {
-    const tenant = h('input', { type: 'search', class: 'short', name: 'tenant', value: this.route.query.get('tenant') ?? '', placeholder: 'Tenant', 'aria-label': 'Tenant' });
-    const filter = h('form', { class: 'filters', role: 'search', onsubmit: (/** @type {Event} */ e) => { e.preventDefault(); go(to('audit', '', { tenant: tenant.value.trim() })); } }, tenant, h('button', {}, 'Filter'));
-    this.append(heading('Audit log', pauseButton()), ...(may('admin', true) ? [filter] : []), this.#body, this.#next);
+    this.append(heading(t('Audit log'), pauseButton()), may('admin', true) ? tenantFilter(this.route) : '', this.#body, this.#next);
     this.watch(5, this.#body, async (signal) => { if (this.#pages === 1) await this.#load(signal); });
   }
 
@@ -59,12 +58,17 @@ class Audit extends AdminPage {
     if (next) this.#pages++;
     this.#entries = next ? [...this.#entries, ...page.entries] : page.entries;
     if (!this.#entries.length) {
-      this.#body.replaceChildren(empty(tenant ? `There are no entries about the tenant ${tenant}.` : 'There are no entries yet. Changes of keys, quotas, engines, sinks, schedules and nodes appear here.', ...(tenant ? [h('p', {}, h('a', { href: to('audit') }, 'Show all entries'))] : [])));
+      const all = h('p', {}, h('a', { href: to('audit') }, t('Show all entries')));
+      this.#body.replaceChildren(tenant ? empty(t('There are no entries about the tenant {tenant}.', { tenant }), all)
+        : empty(t('There are no entries yet. Changes of keys, quotas, engines, sinks, schedules and nodes appear here.')));
     } else {
       if (!this.#table.isConnected) this.#body.replaceChildren(this.#table);
       this.#table.rows = this.#entries;
     }
-    this.#next.replaceChildren(...(page.has_more ? [h('button', { type: 'button', onclick: () => this.#older() }, 'Show older entries'), h('span', { class: 'faint' }, `${count(this.#entries.length)} shown`)] : []));
+    this.#next.replaceChildren(...(page.has_more ? [
+      h('button', { type: 'button', onclick: () => this.#older() }, t('Show older entries')),
+      h('span', { class: 'faint' }, t('{n} shown', { n: this.#entries.length })),
+    ] : []));
   }
 
   /** What was changed. The details of a key begin with its name, and its id says nothing to people. @param {Entry} e */
@@ -86,7 +90,14 @@ class Audit extends AdminPage {
 /** @param {Entry} e */
 function author(e) {
   if (authors[e.by]) return h('span', { class: 'faint' }, authors[e.by]);
-  return h('span', { title: `Key ${e.by} of the tenant ${e.tenant}` }, e.by_name ?? e.by);
+  return h('span', { title: t('Key {id} of the tenant {tenant}', { id: e.by, tenant: e.tenant }) }, verbatim(e.by_name ?? e.by));
+}
+
+/** @param {Entry} e */
+function result(e) {
+  if (e.error) return verbatim(state('failed', e.error));
+  if (e.ended_at) return state('completed', t('audit::done'));
+  return h('span', { title: t('It was interrupted, but may have been carried out.') }, state('pending', t('unknown')));
 }
 
 customElements.define('ag-page-audit', Audit);

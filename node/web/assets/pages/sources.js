@@ -1,9 +1,10 @@
 // Sources, which create a task for each message of a broker.
 
-import { AdminPage, button, plural } from '../lib/admin.js';
+import { AdminPage, button, primary } from '../lib/admin.js';
 import { at, get, send } from '../lib/api.js';
-import { h } from '../lib/dom.js';
-import { count, state, when } from '../lib/format.js';
+import { h, verbatim } from '../lib/dom.js';
+import { commas, count, state, stateName, when } from '../lib/format.js';
+import { rich, t } from '../lib/i18n.js';
 import { heading, pauseButton } from '../lib/page.js';
 import { may } from '../lib/session.js';
 import { filled } from '../lib/values.js';
@@ -16,48 +17,59 @@ import { command, empty, loading } from '../parts/notice.js';
 
 /** @type {Field[]} */
 const basics = [
-  { name: 'name', label: 'Name', required: true, placeholder: 'orders' },
-  { name: 'url', label: 'Address', required: true, placeholder: 'kafka://kafka.internal/orders', hint: 'kafka://, amqp://, redis://, nats:// or rocketmq://, without a password. broker.allow of the nodes must contain the host.' },
-  { name: 'prompt', label: 'Prompt', placeholder: 'Classify: {text}', hint: '{text} is a text message, {NAME} a field of a JSON message. Without a prompt, each message is a task in JSON.' },
+  { name: 'name', label: t('Name'), required: true, example: 'orders' },
+  { name: 'url', label: t('Address'), required: true, example: 'kafka://kafka.internal/orders',
+    hint: t('kafka://, amqp://, redis://, nats:// or rocketmq://, without a password. broker.allow of the nodes must contain the host.') },
+  { name: 'prompt', label: t('Prompt'), placeholder: t('Classify: {text}'),
+    hint: t('{text} is a text message, {NAME} a field of a JSON message. Without a prompt, each message is a task in JSON.') },
 ];
 /** @type {Field[]} */
 const more = [
-  { name: 'password_env', label: 'Variable with the password', placeholder: 'BROKER_PASSWORD', hint: 'An environment variable of the nodes that starts with BROKER_.' },
-  { name: 'password_file', label: 'Or a file with the password', hint: 'A file in broker.secrets_dir of the nodes.' },
-  { name: 'tenant', label: 'Tenant', placeholder: 'default' },
-  { name: 'model', label: 'Model' },
-  { name: 'group', label: 'Consumer group', placeholder: 'autoglm' },
-  { name: 'from', label: 'A new group begins with', options: [['start', 'All existing messages'], ['end', 'New messages only']] },
-  { name: 'invalid', label: 'Invalid messages', options: [['dead-letter', 'Go to a dead-letter topic'], ['stop', 'Stop the source'], ['drop', 'Are dropped']] },
-  { name: 'id_from', label: 'One task for each', options: [['position', 'Message'], ['key', 'Key'], ['content', 'Different content']] },
+  { name: 'password_env', label: t('Variable with the password'), example: 'BROKER_PASSWORD',
+    hint: t('An environment variable of the nodes that starts with BROKER_.') },
+  { name: 'password_file', label: t('Or a file with the password'), hint: t('A file in broker.secrets_dir of the nodes.') },
+  { name: 'tenant', label: t('Tenant'), example: 'default' },
+  { name: 'model', label: t('Model') },
+  { name: 'group', label: t('Consumer group'), example: 'autoglm' },
+  { name: 'from', label: t('Start of a new group'), options: [['start', t('All existing messages')], ['end', t('New messages only')]] },
+  { name: 'invalid', label: t('Invalid messages'),
+    options: [['dead-letter', t('Send to a dead-letter topic')], ['stop', t('Stop the source')], ['drop', t('Drop them')]] },
+  { name: 'id_from', label: t('Number of tasks'), options: [
+    ['position', t('One for each message')], ['key', t('One for each key')], ['content', t('One for each different content')],
+  ] },
 ];
 
 /** The topic of a source, and its problems. @param {Source} s */
 const topic = (s) => [
-  s.url, h('span', { class: 'faint' }, ` group ${s.group}${s.open_requests ? `, ${plural(s.open_requests, 'open request')}` : ''}`),
-  s.lost_messages > 0 && h('div', { class: 'state failed' }, `The broker deleted ${plural(s.lost_messages, 'unread message')}.`),
-  s.error && h('div', { class: 'state failed' }, `${s.error.message} (since `, when(s.failing_since), ')'),
-  s.error?.remedy && h('div', { class: 'faint' }, s.error.remedy),
+  verbatim(s.url), ' ', h('span', { class: 'faint' }, commas([t('group {group}', { group: s.group }),
+    s.open_requests && t('{n} open {n|request|requests}', { n: s.open_requests })])),
+  s.lost_messages > 0
+    && h('div', { class: 'state failed' }, t('The broker deleted {n} unread {n|message|messages}.', { n: s.lost_messages })),
+  s.error && h('div', { class: 'state failed' },
+    rich('{error} (began {time})', { error: verbatim(s.error.message), time: when(s.failing_since) })),
+  s.error?.remedy && h('div', { class: 'faint', translate: 'no' }, s.error.remedy),
 ];
 
 class Sources extends AdminPage {
   #body = h('div', {}, loading());
   #table = dataTable({
-    label: 'Sources', key: (/** @type {Source} */ s) => `${s.tenant}/${s.name}`, columns: [
-      { title: 'Source', cell: (s) => s.name },
-      { title: 'Tenant', cell: (s) => s.tenant, class: 'wide-only' },
-      { title: 'State', cell: (s) => state({ running: 'completed', waiting: 'pending', paused: 'cancelled' }[s.status] ?? 'failed', s.status) },
-      { title: 'Tasks', cell: (s) => count(s.tasks), class: 'number wide-only' },
-      { title: 'Invalid', cell: (s) => count(s.invalid_messages), class: 'number wide-only' },
-      { title: 'Behind', cell: (s) => (s.behind === undefined ? h('span', { class: 'faint', title: 'The number is unknown.' }, '–') : count(s.behind)), class: 'number' },
-      { title: 'Rate', cell: (s) => `${s.rate}/s`, class: 'number wide-only' },
-      { title: 'Topic', cell: topic, class: 'wraps' },
-      ...(may('admin', true) ? [{ title: 'Actions', cell: (/** @type {Source} */ s) => this.#actions(s) }] : []),
+    label: t('Sources'), key: (/** @type {Source} */ s) => `${s.tenant}/${s.name}`, columns: [
+      { title: t('broker::Source'), cell: (s) => s.name, verbatim: true },
+      { title: t('Tenant'), cell: (s) => s.tenant, class: 'wide-only', verbatim: true },
+      { title: t('State'), cell: (s) => (s.status === 'running' ? state('completed', stateName(s.status)) : state(s.status)) },
+      { title: t('Tasks'), cell: (s) => count(s.tasks), class: 'number wide-only' },
+      { title: t('Invalid messages'), cell: (s) => count(s.invalid_messages), class: 'number wide-only' },
+      { title: t('Behind'), class: 'number',
+        cell: (s) => (s.behind === undefined ? h('span', { class: 'faint', title: t('The number is unknown.') }, '–') : count(s.behind)) },
+      { title: t('Rate'), cell: (s) => t('{n}/s', { n: s.rate }), class: 'number wide-only' },
+      { title: t('broker::Topic'), cell: topic, class: 'wraps' },
+      ...(may('admin', true) ? [{ title: t('Actions'), cell: (/** @type {Source} */ s) => this.#actions(s) }] : []),
     ],
   });
 
   build() {
-    this.append(heading('Sources', may('admin', true) && h('button', { type: 'button', class: 'primary', onclick: () => this.#create() }, 'Create a source…'), pauseButton()), this.errors, this.#body);
+    const create = may('admin', true) && primary(t('Create a source…'), () => this.#create());
+    this.append(heading(t('Sources'), create, pauseButton()), this.errors, this.#body);
     this.watch(3, this.#body, async (signal) => {
       const { sources } = await get('sources', {}, signal);
       if (sources.length) {
@@ -65,34 +77,41 @@ class Sources extends AdminPage {
         this.#table.rows = sources;
         return;
       }
-      this.#body.replaceChildren(empty('There are no sources. A source creates a task for each message of Kafka, RabbitMQ, Redis, NATS or RocketMQ.',
-        'Allow the host with broker.allow in the configuration of all nodes first. Then create a source here or from a terminal:', command("autoglm source create orders kafka://kafka.internal/orders --prompt 'Classify: {text}'")));
+      this.#body.replaceChildren(empty(
+        t('There are no sources. A source creates a task for each message of Kafka, RabbitMQ, Redis, NATS or RocketMQ.'),
+        t('Allow the host with broker.allow in the configuration of all nodes first. Then create a source here or from a terminal:'),
+        command("autoglm source create orders kafka://kafka.internal/orders --prompt 'Classify: {text}'")));
     });
   }
 
   /** @param {Source} s */
   #actions(s) {
-    const [label, verb, done] = s.status === 'paused' || s.status === 'stopped' ? ['Resume', 'resume', 'continues where it stopped'] : ['Pause', 'pause', 'reads nothing until you resume it'];
+    const { name, tenant } = s;
+    const [label, verb, done] = s.status === 'paused' || s.status === 'stopped'
+      ? [t('Resume'), 'resume', t('{name} continues where it stopped.', { name })]
+      : [t('Pause'), 'pause', t('{name} reads nothing until you resume it.', { name })];
     return [
-      button(label, () => this.act(() => send('POST', `${at('sources', s.name)}/${verb}`, undefined, { tenant: s.tenant }), `${s.name} ${done}.`), s.name),
-      button('Delete…', () => this.#delete(s), s.name),
+      button(label, () => this.act(() => send('POST', `${at('sources', name)}/${verb}`, undefined, { tenant }), done), name),
+      button(t('Delete…'), () => this.#delete(s), name),
     ];
   }
 
   /** @param {Source} s */
   async #delete({ name, url, tenant }) {
-    await ask({ title: `Delete the source ${name}?`, action: 'Delete', danger: true, text: [h('p', {}, `It stops reading ${url}. Its tasks and its consumer group are kept. Open requests get no reply.`)], act: async () => {
+    const text = t('It stops reading {url}. Its tasks and its consumer group are kept. Open requests get no reply.', { url });
+    await ask({ title: t('Delete the source {name}?', { name }), action: t('Delete'), danger: true, text, act: async () => {
       await send('DELETE', at('sources', name), undefined, { tenant });
-      say(`${name} is deleted.`);
+      say(t('{name} is deleted.', { name }));
     } });
     this.reload();
   }
 
   async #create() {
-    await ask({ title: 'Create a source', action: 'Create', text: [...basics.map(field), h('details', {}, h('summary', {}, 'Password and other settings'), h('div', { class: 'pairs' }, more.map(field)))], act: async (v) => {
+    const details = h('details', {}, h('summary', {}, t('Password and other settings')), h('div', { class: 'pairs' }, more.map(field)));
+    await ask({ title: t('Create a source'), action: t('Create'), text: [...basics.map(field), details], act: async (v) => {
       const task = v.prompt || v.model ? filled(v, ['prompt', 'model']) : undefined;
       await send('POST', 'sources', { ...filled(v, ['name', 'url', 'password_env', 'password_file', 'group', 'from', 'invalid', 'id_from']), task }, { tenant: v.tenant?.trim() });
-      say(`${v.name} is created.`);
+      say(t('{name} is created.', { name: v.name }));
     } });
     this.reload();
   }

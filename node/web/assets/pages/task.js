@@ -1,12 +1,14 @@
 // One task: what it asked and got, why it is not further, and everything that happened to it.
 
-import { h } from '../lib/dom.js';
-import { actions, perform } from '../lib/actions.js';
+import { h, verbatim } from '../lib/dom.js';
+import { actions, confirmation, perform } from '../lib/actions.js';
 import { at, get } from '../lib/api.js';
-import { cost, count, duration, state, when } from '../lib/format.js';
+import { commas, cost, duration, errorKind, excerpt, state, tokens, when } from '../lib/format.js';
+import { locale, rich, t } from '../lib/i18n.js';
 import { poll } from '../lib/live.js';
 import { facts, heading, section } from '../lib/page.js';
 import { go, to } from '../lib/route.js';
+import { serverText } from '../lib/server-text.js';
 import { may } from '../lib/session.js';
 import { dataTable } from '../parts/data-table.js';
 import { ask, say } from '../parts/dialog.js';
@@ -14,12 +16,34 @@ import { downloadLink } from '../parts/download.js';
 import { copyButton, loading, trouble } from '../parts/notice.js';
 import { textView } from '../parts/text-view.js';
 import { timeline } from '../parts/timeline.js';
+import { waitingNotice } from '../parts/waiting.js';
 
 /** @typedef {import('../lib/api.js').Problem} Problem */
 /** @typedef {import('../parts/timeline.js').Step} Step */
 
 /** @type {[string, string][]} */
 const reportFormats = [['html', 'HTML'], ['docx', 'Word'], ['md', 'Markdown'], ['json', 'JSON']];
+
+/** @type {Record<string, string>} */
+const eventNames = {
+  submitted: t('event::submitted'),
+  claimed: t('event::claimed'),
+  step_done: t('event::step done'),
+  answered: t('event::answered'),
+  attempt_failed: t('event::attempt failed'),
+  lease_lost: t('event::lease lost'),
+  owner_moved: t('event::owner moved'),
+  returned: t('event::returned'),
+  refused: t('event::refused'),
+  cancel_asked: t('event::cancel asked'),
+  expired: t('event::expired'),
+  callback_sent: t('event::callback sent'),
+  callback_lost: t('event::callback lost'),
+  callback_gave_up: t('event::callback gave up'),
+  retried: t('event::retried'),
+  supplied: t('event::supplied'),
+  progressed: t('event::progressed'),
+};
 
 export class TaskView extends HTMLElement {
   #id;
@@ -67,84 +91,120 @@ export class TaskView extends HTMLElement {
 
   /** @param {any} task @param {any} story */
   #why(task, story) {
-    return h('p', { class: 'why' }, state(task.state), ' ', story.why.code === 'nothing' ? '' : story.why.text);
+    return h('div', { class: 'why' }, h('p', {}, state(task.state)), waitingNotice(story.why));
   }
 
-  /** @param {any} t a task @param {{ events: Step[], now: string, why: { text: string, code: string } }} story */
-  #draw(t, story) {
-    const steps = t.answers?.length > 1 ? t.answers : [];
-    const request = t.request ? JSON.stringify(t.request) : '';
+  /** @param {any} task @param {{ events: Step[], now: string }} story */
+  #draw(task, story) {
+    /** @type {string[]} */
+    const answers = task.answers?.length > 1 ? task.answers : [];
+    const render = { render: true };
+    const { error } = task;
+    const links = reportFormats.flatMap(([format, text]) =>
+      [downloadLink(text, ['tasks', this.#id, 'report'], { format, tenant: this.#tenant }), ' ']);
     return [
-      heading([this.#id, copyButton(this.#id, 'Copy the id')], ...this.#buttons(t)),
-      this.#why(t, story),
-      t.error && t.state !== 'completed' && h('div', { class: 'notice bad' }, h('p', {}, `${t.error.kind.replaceAll('_', ' ')}: ${t.error.message}`), t.error.remedy && h('p', { class: 'remedy' }, t.error.remedy)),
-      t.warning && h('div', { class: 'notice' }, t.warning),
-      t.has_report && h('p', {}, 'Download the report: ', ...reportFormats.flatMap(([format, text]) =>
-        [downloadLink(text, ['tasks', this.#id, 'report'], { format, tenant: this.#tenant }), ' '])),
-      t.answer && textView('Answer', t.answer, { render: true }),
-      t.reasoning && textView('Thinking', t.reasoning),
-      !t.answer && t.response && textView('Response', JSON.stringify(t.response.body ?? t.response), { render: true }),
-      t.system && textView('System message', t.system),
-      t.prompt && textView('Prompt', t.prompt),
-      ...(t.messages ?? []).map((/** @type {{ role: string, content: string }} */ m) => textView(`Message: ${m.role}`, m.content)),
-      request && textView('Request', request, { render: true }),
-      ...(t.steps ?? []).map((/** @type {string | object} */ s, /** @type {number} */ i) => textView(`Step ${i + 1}`, typeof s === 'string' ? s : JSON.stringify(s), { render: true })),
-      ...steps.map((/** @type {string} */ a, /** @type {number} */ i) => textView(`Answer ${i + 1} of ${steps.length}`, a, { render: true })),
-      section('Timeline', null, timeline(story.events, story.now, t.state === 'running')),
+      heading([verbatim(this.#id), copyButton(this.#id, t('Copy the id'))], ...this.#buttons(task)),
+      this.#why(task, story),
+      error && task.state !== 'completed' && h('div', { class: task.state === 'cancelled' ? 'notice' : 'notice bad' },
+        h('p', {}, failure(error)), error.remedy && h('p', { class: 'remedy' }, verbatim(serverText(error.remedy)))),
+      task.warning && h('div', { class: 'notice' }, verbatim(serverText(task.warning))),
+      task.has_report && h('p', {}, rich('Download the report: {links}', { links: h('span', {}, links) })),
+      task.answer && textView(t('Answer'), task.answer, render),
+      task.reasoning && textView(t('task::Thinking'), task.reasoning),
+      !task.answer && task.response && textView(t('Response'), JSON.stringify(task.response.body ?? task.response), render),
+      task.system && textView(t('System message'), task.system),
+      task.prompt && textView(t('Prompt'), task.prompt),
+      ...(task.messages ?? []).map((/** @type {{ role: string, content: string }} */ m) =>
+        textView(t('Message: {role}', { role: m.role }), m.content)),
+      task.request && textView(t('task::Request'), JSON.stringify(task.request), render),
+      ...(task.steps ?? []).map((/** @type {string | object} */ s, /** @type {number} */ i) =>
+        textView(t('Step {n}', { n: i + 1 }), typeof s === 'string' ? s : JSON.stringify(s), render)),
+      ...answers.map((answer, i) => textView(t('Answer {n} of {all}', { n: i + 1, all: answers.length }), answer, render)),
+      section(t('Timeline'), null, timeline(story.events, story.now, task.state === 'running')),
       this.#history(story.events),
-      this.#facts(t),
+      this.#facts(task),
     ].filter((x) => x instanceof Node);
   }
 
-  /** @param {any} t */
-  #buttons(t) {
-    const again = may('submit') && (t.prompt || t.request) && h('a', { class: 'button', href: to('playground', '', t.prompt ? { prompt: t.prompt.slice(0, 8000), system: t.system, model: t.model, max_tokens: t.max_tokens, temperature: t.temperature } : {}) }, 'Run again…');
-    if (!may('submit') || t.tenant) return [];
-    return [t.prompt && again, ...Object.entries(actions).filter(([name, a]) => a.states.includes(t.state) && !(name === 'retry' && t.retried_as) && !(name !== 'cancel' && t.metadata?.batch_id)).map(([name, a]) => h('button', { type: 'button', onclick: async () => {
-      const done = await ask({ title: `${a.title} this task?`, action: a.title, danger: name !== 'retry', fields: name === 'cancel' ? [{ name: 'reason', label: 'Reason' }] : [], act: async ({ reason }) => {
-        const { problems } = await perform(name, [this.#id], reason ?? '');
-        if (problems[0]) throw new Error(problems[0]);
-        say(`The task was ${a.done}.`);
-      } });
-      if (done && name === 'delete') go(to('tasks'));
-      else if (done) this.again?.();
-    } }, `${a.title}…`))];
+  /** @param {any} task */
+  #buttons(task) {
+    if (!may('submit') || task.tenant) return [];
+    const { prompt, system, model, max_tokens, temperature } = task;
+    const again = prompt && to('playground', '', { prompt: prompt.slice(0, 8000), system, model, max_tokens, temperature });
+    const allowed = Object.entries(actions).filter(([name, action]) => action.states.includes(task.state)
+      && !(name === 'retry' && task.retried_as) && (name === 'cancel' || !task.metadata?.batch_id));
+    return [again && h('a', { class: 'button', href: again }, t('task::Run again…')),
+      ...allowed.map(([name, action]) => h('button', { type: 'button', onclick: () => this.#act(name, action) }, action.button))];
+  }
+
+  /** @param {string} name @param {import('../lib/actions.js').Action} action */
+  async #act(name, action) {
+    const done = await ask({ title: action.one, ...confirmation(name, action), act: async ({ reason }) => {
+      const { problems } = await perform(name, [this.#id], reason ?? '');
+      if (problems[0]) throw new Error(problems[0]);
+      say(action.done(1));
+    } });
+    if (done && name === 'delete') go(to('tasks'));
+    else if (done) this.again?.();
   }
 
   /** @param {Step[]} events */
   #history(events) {
-    const table = dataTable({ label: 'History', key: (/** @type {Step} */ e) => String(e.version), columns: [
-      { title: 'Event', cell: (e) => e.event.replaceAll('_', ' ') },
-      { title: 'Time', cell: (e) => new Date(e.at).toLocaleTimeString(undefined, { hour12: false }) },
-      { title: 'Attempt', cell: (e) => e.attempt ?? '', class: 'number' },
-      { title: 'Engine', cell: (e) => (e.engine ? `${e.node}/${e.engine}` : '') },
-      { title: 'Took', cell: (e) => (e.took_seconds !== undefined ? duration(e.took_seconds) : e.queued_seconds !== undefined ? `waited ${duration(e.queued_seconds)}` : ''), class: 'number' },
-      { title: 'Details', cell: (e) => detail(e), class: 'long' },
+    const table = dataTable({ label: t('History'), key: (/** @type {Step} */ e) => String(e.version), columns: [
+      { title: t('Event'), cell: (e) => eventNames[e.event] ?? verbatim(e.event.replaceAll('_', ' ')) },
+      { title: t('Time'), cell: (e) => new Date(e.at).toLocaleTimeString(locale, { hourCycle: 'h23' }) },
+      { title: t('Attempt'), cell: (e) => e.attempt ?? '', class: 'number' },
+      { title: t('Engine'), cell: (e) => (e.engine ? `${e.node}/${e.engine}` : ''), verbatim: true },
+      { title: t('Took'), cell: timeOf, class: 'number' },
+      { title: t('Details'), cell: detail, class: 'long' },
     ] });
     table.rows = events;
-    return h('section', {}, h('details', { open: events.length < 30 }, h('summary', {}, `History: ${count(events.length)} events`), table));
+    const summary = h('summary', {}, t('History: {n} {n|event|events}', { n: events.length }));
+    return h('section', {}, h('details', { open: events.length < 30 }, summary, table));
   }
 
-  /** @param {any} t */
-  #facts(t) {
-    const u = t.usage ?? {};
-    const callback = t.callback && [state(t.callback.state), ` ${t.callback.tries} ${t.callback.tries === 1 ? 'attempt' : 'attempts'}`, t.callback.error ? `: ${t.callback.error.message}` : ''];
-    /** @type {[string, any][]} */
-    const all = [
-      ['Model', t.model], ['Tenant', t.tenant], ['Priority', t.priority], ['Created', when(t.created_at)], ['Ended', t.ended_at && when(t.ended_at)], ['Deadline', t.deadline && when(t.deadline)],
-      ['Tokens', u.total_tokens ? `${count(u.prompt_tokens)} in, ${count(u.completion_tokens)} out` : ''], ['Cost', u.cost ? cost(u.cost) : ''],
-      ['Batch', t.metadata?.batch_id && h('a', { href: to('batches', t.metadata.batch_id) }, t.metadata.batch_id)],
-      ['Retry of', t.retry_of && h('a', { href: to('tasks', t.retry_of) }, t.retry_of)], ['Retried as', t.retried_as && h('a', { href: to('tasks', t.retried_as) }, t.retried_as)],
-      ['Data', t.data_url], ['Callback', t.callback_url], ['Callback state', callback], ['Trace', t.trace_id && [t.trace_id, copyButton(t.trace_id, 'Copy the trace id')]],
-      ...Object.entries(t.metadata ?? {}).filter(([k]) => k !== 'batch_id').map(([k, v]) => /** @type {[string, any]} */ ([k, v])),
-    ];
-    return section('Details', null, h('dl', { class: 'facts' }, facts(all)));
+  /** @param {any} task */
+  #facts(task) {
+    const { usage = {}, callback, metadata = {} } = task;
+    const name = (/** @type {string | undefined} */ text) => text && verbatim(text);
+    const link = (/** @type {string} */ page, /** @type {string} */ id) => id && h('a', { href: to(page, id), translate: 'no' }, id);
+    /** @type {{ nanos: number, currency?: string }[] | undefined} */
+    const costs = usage.costs;
+    const own = Object.entries(metadata).filter(([key]) => key !== 'batch_id');
+    return section(t('Details'), null, h('dl', { class: 'facts' }, facts([
+      [t('Model'), name(task.model)],
+      [t('Tenant'), name(task.tenant)],
+      [t('Priority'), task.priority],
+      [t('Created'), when(task.created_at)],
+      [t('task::Ended'), task.ended_at && when(task.ended_at)],
+      [t('Deadline'), task.deadline && when(task.deadline)],
+      [t('Tokens'), usage.total_tokens > 0 && tokens(usage.prompt_tokens, usage.completion_tokens)],
+      [t('Cost'), usage.cost ? cost(usage.cost, usage.currency) : costs && commas(costs.map((c) => cost(c.nanos / 1e9, c.currency)))],
+      [t('Batch'), link('batches', metadata.batch_id)],
+      [t('Retry of'), link('tasks', task.retry_of)],
+      [t('Retried as'), link('tasks', task.retried_as)],
+      [t('Data'), name(task.data_url)],
+      [t('Callback'), name(task.callback_url)],
+      [t('Callback state'), callback && commas([state(callback.state), t('{n} {n|attempt|attempts}', { n: callback.tries }),
+        name(callback.error?.message)])],
+      [t('Trace'), task.trace_id && [verbatim(task.trace_id), copyButton(task.trace_id, t('Copy the trace id'))]],
+      [t('Metadata'), own.length > 0 && own.map(([key, value]) => h('div', { translate: 'no' }, `${key}=${value}`))],
+    ])));
   }
 }
 customElements.define('ag-task', TaskView);
 
+/** @param {{ kind: string, message: string }} error */
+const failure = (error) => rich('error::{kind}: {message}', { kind: errorKind(error.kind), message: verbatim(error.message) });
+
+/** @param {Step} e */
+function timeOf(e) {
+  if (e.took_seconds !== undefined) return duration(e.took_seconds);
+  return e.queued_seconds === undefined ? '' : t('waited {length}', { length: duration(e.queued_seconds) });
+}
+
 /** @param {Step} e */
 function detail(e) {
-  const text = [e.place, e.reason, e.error && `${e.error.kind}: ${e.error.message}`, e.completion_tokens && `${count(e.prompt_tokens ?? 0)} tokens in, ${count(e.completion_tokens)} out`].filter(Boolean).join('; ');
-  return h('span', { title: text }, text);
+  const text = [e.place, e.reason, e.error && `${e.error.kind}: ${e.error.message}`].filter(Boolean).join('; ');
+  return commas([text && excerpt(text), e.completion_tokens && tokens(e.prompt_tokens ?? 0, e.completion_tokens)]);
 }

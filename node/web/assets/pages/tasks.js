@@ -1,9 +1,10 @@
 // All tasks: search, filters, and actions on everything that matches. With an id: one task.
 
-import { h } from '../lib/dom.js';
-import { actions, perform } from '../lib/actions.js';
+import { fill, h, nodes } from '../lib/dom.js';
+import { actions, confirmation, perform } from '../lib/actions.js';
 import { get, send } from '../lib/api.js';
-import { brief, count, duration, state, when } from '../lib/format.js';
+import { brief, errorKinds, excerpt, sentences, state, stateCount, took, when } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
 import { poll } from '../lib/live.js';
 import { heading, Page, pauseButton } from '../lib/page.js';
 import { go, to } from '../lib/route.js';
@@ -13,11 +14,17 @@ import { ask, say } from '../parts/dialog.js';
 import { empty, loading, trouble } from '../parts/notice.js';
 import { TaskView } from './task.js';
 
-/** @typedef {{ task_id: string, tenant?: string, state: string, created_at: string, updated_at: string, ended_at?: string, model?: string, priority: number, attempt: number, error?: { kind: string, message: string }, batch_id?: string, custom_id?: string, metadata?: Record<string, string> }} Brief */
+/** @typedef {import('../lib/actions.js').Action} Action */
+/**
+ * @typedef {{ task_id: string, tenant?: string, state: string, created_at: string,
+ *   ended_at?: string, model?: string, attempt: number, error?: { message: string },
+ *   custom_id?: string, prompt?: string, answer?: string }} Brief
+ */
 
 const states = ['', 'pending', 'running', 'completed', 'failed', 'cancelled'];
-const errors = ['unavailable', 'timeout', 'overloaded', 'malformed', 'invalid', 'too_large', 'refused', 'not_found', 'conflict', 'corrupt', 'no_space', 'unknown'];
-const times = [['', 'Any time'], ['10m', 'Last 10 minutes'], ['1h', 'Last hour'], ['24h', 'Last 24 hours'], ['168h', 'Last 7 days']];
+const times = [
+  ['', t('Any time')], ['10m', t('Last 10 minutes')], ['1h', t('Last hour')], ['24h', t('Last 24 hours')], ['168h', t('Last 7 days')],
+];
 const names = ['state', 'model', 'error', 'since', 'text', 'batch', 'tenant']; // of filters, as in the API
 const within = '250ms'; // of a search, before it shows what it has
 const pageSize = 50;
@@ -29,14 +36,15 @@ class Tasks extends Page {
   #list = h('div');
   #more = h('div', { class: 'more' });
   #table = dataTable({
-    label: 'Tasks', key: (/** @type {Brief} */ t) => `${t.tenant ?? ''}/${t.task_id}`, selectable: may('submit'), link: (t) => ['tasks', t.task_id], columns: [
-      { title: 'Task', cell: (t) => h('span', { title: t.task_id }, t.custom_id || t.task_id) },
-      { title: 'State', cell: (t) => state(t.state) },
-      { title: 'Model', cell: (t) => t.model ?? '', class: 'wide-only' },
-      { title: 'Attempts', cell: (t) => t.attempt, class: 'number wide-only' },
-      { title: 'Created', cell: (t) => when(t.created_at) },
-      { title: 'Took', cell: (t) => (t.ended_at ? duration((Date.parse(t.ended_at) - Date.parse(t.created_at)) / 1000) : ''), class: 'number wide-only' },
-      { title: 'Error or metadata', cell: (t) => (t.error ? h('span', { title: t.error.message }, brief(t.error.message)) : h('span', { class: 'faint' }, pairs(t.metadata))), class: 'long' },
+    label: t('Tasks'), key: keyOf, selectable: may('submit'), link: (task) => ['tasks', task.task_id], columns: [
+      { title: t('Task'), cell: (task) => excerpt(task.custom_id || task.task_id, task.task_id), class: 'id' },
+      { title: t('State'), cell: (task) => state(task.state) },
+      { title: t('Prompt'), cell: (task) => excerpt(task.prompt ?? ''), class: 'long half' },
+      { title: t('Answer or error'), cell: outcome, class: 'long half' },
+      { title: t('Model'), cell: (task) => task.model ?? '', class: 'id wide-only', verbatim: true },
+      { title: t('Attempts'), cell: (task) => task.attempt, class: 'number wide-only' },
+      { title: t('Created'), cell: (task) => when(task.created_at) },
+      { title: t('Took'), cell: took, class: 'number wide-only' },
     ],
   });
   /** @type {Brief[]} */
@@ -52,7 +60,7 @@ class Tasks extends Page {
       return;
     }
     this.#table.addEventListener('select', () => this.#offer());
-    this.append(heading('Tasks', pauseButton()), this.#tabs, this.#filters, this.#chosen, this.#list, this.#more);
+    this.append(heading(t('Tasks'), pauseButton()), this.#tabs, this.#filters, this.#chosen, this.#list, this.#more);
     this.#fields();
     poll(this, 4, (signal) => this.#count(signal), this.stale);
     void this.#load();
@@ -75,14 +83,20 @@ class Tasks extends Page {
   /** The filters of the address, in a form. */
   #fields() {
     const q = this.route.query;
-    const search = h('input', { type: 'search', name: 'text', value: q.get('text') ?? '', placeholder: 'Any id, or text in prompts and answers', 'aria-label': 'Search' });
-    const select = (/** @type {string} */ name, /** @type {string} */ label, /** @type {string[][]} */ options) => h('select', { name, 'aria-label': label }, options.map(([value, text]) => h('option', { value, selected: value === (q.get(name) ?? '') }, text)));
+    const search = h('input', { type: 'search', name: 'text', value: q.get('text') ?? '',
+      placeholder: t('Any id, or text in prompts and answers'), 'aria-label': t('Search') });
+    /** @type {(name: string, label: string, options: string[][]) => Element} */
+    const select = (name, label, options) => h('select', { name, 'aria-label': label },
+      options.map(([value, text]) => h('option', { value, selected: value === (q.get(name) ?? '') }, text)));
     const meta = [...q].find(([k]) => k.startsWith('metadata.'));
-    this.#filters.replaceChildren(search, h('input', { name: 'model', value: q.get('model') ?? '', placeholder: 'Model', 'aria-label': 'Model', size: 8 }),
-      select('error', 'Error', [['', 'Any error'], ...errors.map((e) => [e, e.replaceAll('_', ' ')])]), select('since', 'Time', times),
-      h('input', { name: 'metadata', value: meta ? `${meta[0].slice(9)}=${meta[1]}` : '', placeholder: 'Metadata: job=dates', 'aria-label': 'Metadata', size: 16 }),
-      ...(may('admin', true) ? [h('input', { name: 'tenant', value: q.get('tenant') ?? '', placeholder: 'Tenant or *', 'aria-label': 'Tenant', size: 8 })] : []),
-      h('button', {}, 'Search'), ...(Object.keys(this.#filter()).length > 0 ? [h('a', { href: to('tasks') }, 'Clear')] : []));
+    this.#filters.replaceChildren(...nodes([search,
+      h('input', { name: 'model', value: q.get('model') ?? '', placeholder: t('Model'), 'aria-label': t('Model'), size: 8 }),
+      select('error', t('Error'), [['', t('Any error')], ...Object.entries(errorKinds)]), select('since', t('Time'), times),
+      h('input', { name: 'metadata', value: meta ? `${meta[0].slice(9)}=${meta[1]}` : '', size: 16,
+        placeholder: t('Metadata: job=dates'), 'aria-label': t('Metadata') }),
+      may('admin', true)
+        && h('input', { name: 'tenant', value: q.get('tenant') ?? '', placeholder: t('Tenant or *'), 'aria-label': t('Tenant'), size: 8 }),
+      h('button', {}, t('Search')), Object.keys(this.#filter()).length > 0 && h('a', { href: to('tasks') }, t('filters::Clear'))]));
     this.#filters.onsubmit = (event) => {
       event.preventDefault();
       void this.#search();
@@ -90,7 +104,7 @@ class Tasks extends Page {
     this.#filters.onchange = (event) => { if (event.target instanceof HTMLSelectElement) void this.#search(); };
     if (q.get('focus')) search.focus();
     const now = q.get('state') ?? '';
-    if (!this.#tabs.children.length) this.#tabs.replaceChildren(...states.map((s) => h('a', { 'data-state': s }, s ? state(s) : 'All', ' ', h('b'))));
+    if (!this.#tabs.children.length) this.#tabs.replaceChildren(...states.map((s) => h('a', { 'data-state': s }, s ? state(s) : t('All'))));
     for (const a of this.#tabs.querySelectorAll('a')) {
       const query = new URLSearchParams(q);
       query.set('state', a.dataset.state ?? '');
@@ -128,8 +142,7 @@ class Tasks extends Page {
     const status = await get('status', tenant && tenant !== '*' ? { tenant } : {}, signal);
     const tasks = tenant === '*' ? (status.all_tasks ?? status.tasks) : status.tasks;
     for (const a of this.#tabs.querySelectorAll('a')) {
-      const b = a.querySelector('b');
-      if (b && a.dataset.state) b.textContent = count(tasks[a.dataset.state] ?? 0);
+      if (a.dataset.state) fill(a, stateCount(a.dataset.state, tasks[a.dataset.state] ?? 0));
     }
   }
 
@@ -150,7 +163,8 @@ class Tasks extends Page {
     try {
       const filter = this.#filter();
       const ended = ['completed', 'failed', 'cancelled'].includes(filter.state ?? '');
-      const page = await get('tasks', { ...filter, limit: pageSize, cursor: next ? this.#cursor : undefined, within, order: ended ? 'newest' : undefined }, own.signal);
+      const page = await get('tasks', { ...filter, limit: pageSize, cursor: next ? this.#cursor : undefined, within, excerpts: true,
+        order: ended ? 'newest' : undefined }, own.signal);
       if (next) this.#pages++;
       this.#rows = next ? [...this.#rows, ...page.tasks] : page.tasks;
       this.#cursor = page.next_cursor ?? '';
@@ -170,61 +184,66 @@ class Tasks extends Page {
       if (!this.#table.isConnected) this.#list.replaceChildren(this.#table);
       this.#table.rows = this.#rows;
     } else if (partial) {
-      this.#list.replaceChildren(empty('Nothing found yet.', 'Not all tasks were searched.'));
+      this.#list.replaceChildren(empty(t('Nothing found yet.'), t('Not all tasks were searched.')));
+    } else if (filtered) {
+      this.#list.replaceChildren(empty(t('No task matches.'), h('p', {}, h('a', { href: to('tasks') }, t('Remove all filters')))));
     } else {
-      this.#list.replaceChildren(filtered ? empty('No task matches.', h('p', {}, h('a', { href: to('tasks') }, 'Remove all filters'))) : empty('There are no tasks yet.', h('p', {}, h('a', { href: to('playground') }, 'Write a prompt'))));
+      this.#list.replaceChildren(empty(t('There are no tasks yet.'), h('p', {}, h('a', { href: to('playground') }, t('Write a prompt')))));
     }
-    this.#more.replaceChildren(...(this.#cursor ? [h('button', { type: 'button', onclick: () => this.#load(false, true) }, partial ? 'Search further' : 'Show more'), h('span', { class: 'faint' }, `${count(this.#rows.length)} shown`)] : []));
+    this.#more.replaceChildren(...(this.#cursor ? [
+      h('button', { type: 'button', onclick: () => this.#load(false, true) }, partial ? t('Search further') : t('Show more')),
+      h('span', { class: 'faint' }, t('{n} shown', { n: this.#rows.length })),
+    ] : []));
     this.#offer();
   }
 
   /** Offers what can be done with the selected tasks, or with all that match. */
   #offer() {
     const filter = this.#filter();
-    const selected = this.#rows.filter((t) => this.#table.selected.has(`${t.tenant ?? ''}/${t.task_id}`));
+    const selected = this.#rows.filter((task) => this.#table.selected.has(keyOf(task)));
     const all = Object.keys(filter).length > 0 && this.#rows.length > 0;
     if (!may('submit') || (filter.tenant && filter.tenant !== '') || (!selected.length && !all)) {
       this.#chosen.replaceChildren();
       return;
     }
-    const fits = (/** @type {string} */ s) => (selected.length ? selected.some((t) => actions[s]?.states.includes(t.state)) : !filter.state || actions[s]?.states.includes(filter.state));
-    this.#chosen.replaceChildren(h('div', { class: 'actions' }, selected.length ? `${count(selected.length)} selected` : 'All tasks that match:',
-      ...Object.entries(actions).filter(([name]) => fits(name)).map(([name, a]) => h('button', { type: 'button', onclick: async () => {
-        try {
-          await (selected.length ? this.#actOn(name, selected) : this.#actOnAll(name, filter));
-        } catch (err) {
-          this.#chosen.append(trouble(err));
-        }
-      } }, `${a.title}…`)),
-      selected.length > 0 && h('button', { type: 'button', class: 'quiet', onclick: () => this.#table.clearSelection() }, 'Clear the selection')));
+    const present = selected.length ? selected.map((task) => task.state) : [filter.state];
+    const fits = (/** @type {Action} */ action) => present.some((s) => !s || action.states.includes(s));
+    const buttons = Object.entries(actions).filter(([, action]) => fits(action)).map(([name, action]) => {
+      const onclick = () => (selected.length ? this.#actOn(name, action, selected) : this.#actOnAll(name, action, filter))
+        .catch((err) => this.#chosen.append(trouble(err)));
+      return h('button', { type: 'button', onclick }, action.button);
+    });
+    const clear = h('button', { type: 'button', class: 'quiet', onclick: () => this.#table.clearSelection() }, t('Clear the selection'));
+    this.#chosen.replaceChildren(h('div', { class: 'actions' },
+      selected.length ? [t('{n} selected', { n: selected.length }), ...buttons, clear] : [t('All tasks that match:'), ...buttons]));
   }
 
   /**
    * @param {string} name of the action
+   * @param {Action} action
    * @param {Brief[]} tasks
    */
-  async #actOn(name, tasks) {
-    const a = /** @type {typeof actions[string]} */ (actions[name]);
-    const fit = tasks.filter((t) => a.states.includes(t.state));
-    await ask({ title: `${a.title} ${count(fit.length)} ${fit.length === 1 ? 'task' : 'tasks'}?`, action: a.title, danger: name !== 'retry', fields: name === 'cancel' ? [{ name: 'reason', label: 'Reason' }] : [],
-      act: async ({ reason }) => {
-        const { done, problems } = await perform(name, fit.map((t) => t.task_id), reason ?? '');
-        say(`${count(done)} ${a.done}.${problems.length ? ` ${problems.length} not: ${problems[0]}` : ''}`);
-      } });
+  async #actOn(name, action, tasks) {
+    const ids = tasks.filter((task) => action.states.includes(task.state)).map((task) => task.task_id);
+    await ask({ title: action.question(ids.length), ...confirmation(name, action), act: async ({ reason }) => {
+      const { done, problems } = await perform(name, ids, reason ?? '');
+      say(sentences(action.done(done), leftOut(problems.length, problems[0])));
+    } });
     void this.#load();
   }
 
   /**
    * @param {string} name of the action
+   * @param {Action} action
    * @param {Record<string, string>} filter
    */
-  async #actOnAll(name, filter) {
-    const a = /** @type {typeof actions[string]} */ (actions[name]);
+  async #actOnAll(name, action, filter) {
     const { count: n, partial } = await get('tasks/count', { ...filter, within: '1s' });
     const progress = h('p', { role: 'status' });
     let stop = false;
-    await ask({ title: `${a.title} ${partial ? 'at least ' : ''}${count(n)} tasks?`, action: a.title, danger: name !== 'retry',
-      text: [h('p', {}, `This affects all tasks with ${describe(filter)}, not only those on this page.`), progress], fields: name === 'cancel' ? [{ name: 'reason', label: 'Reason' }] : [],
+    await ask({ title: partial ? action.atLeast(n) : action.question(n), ...confirmation(name, action),
+      text: [h('p', {}, t('This affects all tasks that match these filters, not only those on this page:')),
+        h('p', {}, h('code', {}, Object.entries(filter).map((pair) => pair.join('=')).join(', '))), progress],
       act: async ({ reason }) => {
         /** @type {Record<string, unknown>} */
         const body = { metadata: {} };
@@ -244,18 +263,24 @@ class Tasks extends Page {
           skipped += part.skipped;
           why ||= part.problems?.[0]?.detail ?? '';
           cursor = part.next_cursor ?? '';
-          progress.textContent = `${count(done)} ${a.done}…`;
+          progress.textContent = action.done(done);
         } while (cursor && !stop);
-        say(`${count(done)} ${a.done}.${skipped ? ` ${count(skipped)} left out: ${why}` : ''}${cursor ? ' Stopped.' : ''}`);
+        say(sentences(action.done(done), leftOut(skipped, why), cursor && t('It was stopped before the end.')));
       } });
     void this.#load();
   }
 }
 
-/** @param {Record<string, string>} filter */
-const describe = (filter) => Object.entries(filter).map(([k, v]) => `${k.replace(/^metadata\./, '')} ${k === 'text' ? `“${v}”` : v}`).join(', ');
+/** @param {Brief} task */
+const keyOf = (task) => `${task.tenant ?? ''}/${task.task_id}`;
 
-/** @param {Record<string, string>} [metadata] */
-const pairs = (metadata) => Object.entries(metadata ?? {}).map(([k, v]) => `${k}=${v}`).join(' ');
+/** @param {Brief} task */
+function outcome(task) {
+  if (!task.error || task.state === 'completed') return excerpt(task.answer ?? '');
+  return h('span', { class: task.state === 'failed' ? 'state failed' : 'faint' }, excerpt(brief(task.error.message), task.error.message));
+}
+
+/** @param {number} n @param {string} [reason] of the first task */
+const leftOut = (n, reason) => n > 0 && t('{n} left out: {reason}', { n, reason });
 
 customElements.define('ag-page-tasks', Tasks);

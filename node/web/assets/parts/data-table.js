@@ -1,13 +1,15 @@
 // ag-table: rows that are updated in place. It does not move what somebody reads.
 
 import { fill, h } from '../lib/dom.js';
+import { t } from '../lib/i18n.js';
 import { to } from '../lib/route.js';
 
 /** @typedef {import('../lib/dom.js').Child} Child */
 /**
  * Classes of columns are in app.css: number, long, narrow, wide-only.
  * @template R
- * @typedef {{ title: string, cell: (row: R) => Child | Child[], class?: string }} Column
+ * @typedef {{ title: string, cell: (row: R) => Child | Child[], class?: string,
+ *   verbatim?: boolean }} Column verbatim marks names and text of users, which are not translated
  */
 
 /** @template R */
@@ -50,7 +52,7 @@ export class DataTable extends HTMLElement {
 
   #build() {
     this.#body = h('tbody');
-    const all = h('input', { type: 'checkbox', 'aria-label': 'Select all rows on this page' });
+    const all = h('input', { type: 'checkbox', 'aria-label': t('Select all rows on this page') });
     all.addEventListener('change', () => {
       for (const box of this.querySelectorAll('tbody input[type=checkbox]')) {
         if (box instanceof HTMLInputElement && box.checked !== all.checked) box.click();
@@ -75,7 +77,8 @@ export class DataTable extends HTMLElement {
     const cells = this.columns.map((c, i) => {
       const content = c.cell(row);
       const [page, id] = this.link?.(row) ?? ['', ''];
-      return h(i === 0 ? 'th' : 'td', { class: c.class, scope: i === 0 ? 'row' : undefined }, i === 0 && this.link ? h('a', { href: to(page, id) }, content) : content);
+      const props = { class: c.class, scope: i === 0 && 'row', translate: c.verbatim && 'no' };
+      return h(i === 0 ? 'th' : 'td', props, i === 0 && this.link ? h('a', { href: to(page, id) }, content) : content);
     });
     if (old) {
       const from = this.selectable ? 1 : 0;
@@ -97,7 +100,7 @@ export class DataTable extends HTMLElement {
 
   /** @param {string} key */
   #box(key) {
-    const box = h('input', { type: 'checkbox', 'aria-label': `Select ${key}` });
+    const box = h('input', { type: 'checkbox', 'aria-label': t('Select {row}', { row: key }) });
     box.addEventListener('change', () => {
       if (box.checked) this.selected.add(key);
       else this.selected.delete(key);

@@ -5,11 +5,16 @@ import { t } from '../lib/i18n.js';
 import { clearErrors, showError } from './form-error.js';
 
 /** @typedef {import('../lib/dom.js').Child} Child */
-/** @typedef {{ name: string, label: string, type?: string, value?: string, required?: boolean, hint?: string, options?: [string, string][], rows?: number, placeholder?: string }} Field options are pairs of value and text */
+/**
+ * @typedef {{ name: string, label: string, type?: string, value?: string, required?: boolean,
+ *   hint?: string, options?: [string, string][], rows?: number, placeholder?: string,
+ *   example?: string }} Field options are pairs of value and text. example is a placeholder that
+ *   is not translated, like a name or an address.
+ */
 
 /** @param {Field} f */
 function control(f) {
-  const common = { name: f.name, required: f.required, placeholder: f.placeholder };
+  const common = { name: f.name, required: f.required, placeholder: f.placeholder ?? f.example, translate: f.example && 'no' };
   if (f.options) return h('select', common, f.options.map(([value, text]) => h('option', { value, selected: value === f.value }, text)));
   if (f.type === 'textarea') return h('textarea', { ...common, rows: f.rows ?? 4, value: f.value ?? '' });
   if (f.type === 'checkbox') return h('input', { name: f.name, type: 'checkbox', value: 'yes', checked: f.value === 'yes' });

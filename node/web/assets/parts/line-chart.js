@@ -1,6 +1,9 @@
-// ag-chart: lines over time, as a small SVG. The newest value of each line stands in the legend, and that under the pointer while there is one.
+// ag-chart draws lines over time, with labels on both axes. The legend shows the newest value of
+// each line, or the value under the pointer.
 
+import { day, roundUp, ticks } from '../lib/axis.js';
 import { h, svg } from '../lib/dom.js';
+import { locale } from '../lib/i18n.js';
 
 /** @typedef {{ name: string, color: string, values: (number | null)[] }} Line color is a class of app.css */
 
@@ -19,12 +22,13 @@ export class LineChart extends HTMLElement {
   #at;
   #legend = h('div', { class: 'legend' });
   #plot = svg('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img' });
-  #top = h('span', { class: 'top' });
-  #time = h('span', { class: 'time' });
+  #values = h('div', { class: 'values', 'aria-hidden': 'true' });
+  #times = h('div', { class: 'times', 'aria-hidden': 'true' });
 
   connectedCallback() {
     if (this.firstChild) return;
-    this.append(h('div', { class: 'head' }, h('h2', {}, this.label), this.#legend), h('div', { class: 'plot' }, this.#plot, this.#top, this.#time));
+    this.append(h('div', { class: 'head' }, h('h2', {}, this.label), this.#legend),
+      h('div', { class: 'plot' }, this.#values, this.#plot, this.#times));
     this.#plot.addEventListener('pointermove', (event) => {
       const box = this.#plot.getBoundingClientRect();
       this.#at = Math.round(((event.clientX - box.left) / box.width) * (this.#length - 1));
@@ -43,7 +47,7 @@ export class LineChart extends HTMLElement {
   /**
    * @param {Line[]} lines
    * @param {number} start of the first value, milliseconds since 1970
-   * @param {number} step seconds
+   * @param {number} step seconds; steps of a day are labelled with dates in UTC
    */
   show(lines, start, step) {
     this.#lines = lines;
@@ -56,18 +60,31 @@ export class LineChart extends HTMLElement {
     const all = this.#lines.flatMap((l) => l.values).filter((v) => v !== null);
     const top = roundUp(Math.max(0, ...all));
     const x = (/** @type {number} */ i) => (i / (this.#length - 1)) * width;
-    const y = (/** @type {number} */ v) => height - 1 - (v / (top || 1)) * (height - 4);
+    const y = (/** @type {number} */ v) => height - 1 - (v / (top || 1)) * (height - 2);
     const at = this.#at;
-    this.#plot.replaceChildren(svg('path', { class: 'grid', d: `M0 ${y(top / 2)}H${width}M0 ${height - 0.5}H${width}` }),
+    const marks = ticks(this.#start, (this.#length - 1) * this.#step, this.#step);
+    const grid = [...[1, height / 2, height - 1].map((v) => `M0 ${v}H${width}`), ...marks.map((m) => `M${m.part * width} 0V${height}`)];
+    this.#plot.replaceChildren(svg('path', { class: 'grid', d: grid.join('') }),
       ...this.#lines.map((l) => svg('path', { class: `line ${l.color}`, d: pathOf(l.values, x, y) })),
       ...(at === undefined ? [] : [svg('path', { class: 'pointer', d: `M${x(at)} 0V${height}` })]));
     this.#legend.replaceChildren(...this.#lines.map((l) => {
       const v = at === undefined ? l.values.findLast((n) => n !== null) : l.values[at];
       return h('span', { class: `key ${l.color}` }, `${l.name} `, h('b', {}, v === null || v === undefined ? '–' : this.format(v)));
     }));
-    this.#top.textContent = top ? this.format(top) : '';
-    this.#time.textContent = at === undefined ? '' : new Date(this.#start + at * this.#step * 1000).toLocaleTimeString();
-    this.#plot.setAttribute('aria-label', `${this.label}: ${this.#legend.textContent}`);
+    if (at !== undefined) this.#legend.append(h('span', {}, this.#timeText(this.#start + at * this.#step * 1000, 'medium')));
+    this.#values.replaceChildren(...[top, top / 2].map((v) => h('span', {}, v ? this.format(v) : '')), h('span', {}, '0'));
+    this.#times.replaceChildren(...marks.map((m) => {
+      const label = h('span', {}, this.#timeText(m.time, 'short'));
+      label.style.left = `${m.part * 100}%`;
+      return label;
+    }));
+    this.#plot.setAttribute('aria-label', `${this.label}: ${[...this.#legend.children].map((key) => key.textContent).join(', ')}`);
+  }
+
+  /** @param {number} time milliseconds since 1970 @param {'short' | 'medium'} timeStyle */
+  #timeText(time, timeStyle) {
+    return new Date(time).toLocaleString(locale,
+      this.#step >= day ? { month: 'short', day: 'numeric', timeZone: 'UTC' } : { timeStyle, hourCycle: 'h23' });
   }
 }
 customElements.define('ag-chart', LineChart);
@@ -88,13 +105,6 @@ function pathOf(values, x, y) {
     on = v !== null;
   });
   return d;
-}
-
-/** The next of 1, 2, 5, 10, 20… @param {number} v */
-export function roundUp(v) {
-  if (v <= 0) return 0;
-  const base = 10 ** Math.floor(Math.log10(v));
-  return (([1, 2, 5].find((m) => m * base >= v * 0.9999)) ?? 10) * base;
 }
 
 /**

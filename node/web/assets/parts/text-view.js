@@ -3,7 +3,7 @@
 import { h } from '../lib/dom.js';
 import { isMarkdown, markdown } from '../lib/markdown.js';
 import { copyButton } from './notice.js';
-import { count } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
 import { section } from '../lib/page.js';
 
 const shownMax = 20_000; // characters, until somebody asks for all
@@ -13,10 +13,9 @@ const shownMax = 20_000; // characters, until somebody asks for all
  * @returns {string | null} with indentation; null where it is no JSON
  */
 export function prettyJSON(text) {
-  const t = text.trim();
-  if (!/^[[{]/.test(t)) return null;
+  if (!/^\s*[[{]/.test(text)) return null;
   try {
-    return JSON.stringify(JSON.parse(t), null, 2);
+    return JSON.stringify(JSON.parse(text), null, 2);
   } catch {
     return null;
   }
@@ -35,14 +34,21 @@ export function textView(title, text, o = {}) {
   const body = h('div', { class: 'text-view' });
   const draw = () => {
     const s = raw ? (json ?? text) : text;
-    body.replaceChildren(raw ? h('pre', { tabindex: 0, role: 'region', 'aria-label': title }, whole ? s : `${s.slice(0, shownMax)}…`) : markdown(text),
-      ...(whole ? [] : [h('button', { type: 'button', onclick: () => { whole = true; draw(); } }, `Show all ${count(text.length)} characters`)]));
+    const content = raw ? h('pre', { tabindex: 0, role: 'region', 'aria-label': title }, whole ? s : `${s.slice(0, shownMax)}…`)
+      : markdown(text);
+    const showAll = () => {
+      whole = true;
+      draw();
+    };
+    body.replaceChildren(h('div', { translate: 'no' }, content));
+    if (!whole) body.append(h('button', { type: 'button', onclick: showAll }, t('Show all {n} characters', { n: text.length })));
   };
   const toggle = rich && h('button', { type: 'button', class: 'quiet', onclick: (/** @type {Event} */ e) => {
     raw = !raw;
-    /** @type {HTMLElement} */ (e.target).textContent = raw ? 'Show formatted' : 'Show as text';
+    const button = /** @type {HTMLElement} */ (e.target);
+    button.textContent = raw ? t('Show formatted') : t('Show as text');
     draw();
-  } }, 'Show as text');
+  } }, t('Show as text'));
   draw();
-  return section(title, [toggle, copyButton(text, `Copy: ${title}`)], body);
+  return section(title, [toggle, copyButton(text, t('Copy: {title}', { title }))], body);
 }

@@ -2,11 +2,16 @@
 
 import { h } from '../lib/dom.js';
 import { duration } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
 
 /** @typedef {{ version: number, at: string, event: string, attempt?: number, place?: string, node?: string, engine?: string, queued_seconds?: number, fetched_seconds?: number, ran_seconds?: number, took_seconds?: number, prompt_tokens?: number, completion_tokens?: number, until?: string, error?: { kind: string, message: string }, reason?: string }} Step as /v1/tasks/{id}/explain has it */
 /** @typedef {{ name: string, state: string, from: number, to: number, note: string }} Span times in milliseconds since 1970 */
 
 const shownMax = 40; // bars; the history below has all
+const waiting = t('timeline::Waiting');
+
+/** @param {Step} claim */
+const attemptName = (claim) => t('Attempt {n}, {engine}', { n: claim.attempt, engine: `${claim.node}/${claim.engine}` });
 
 /**
  * @param {Step[]} steps
@@ -23,18 +28,19 @@ export function spans(steps, now, running) {
   for (const s of steps) {
     const at = Date.parse(s.at);
     if (s.event === 'claimed') {
-      if (at > free) out.push({ name: 'Waiting', state: 'pending', from: free, to: at, note: '' });
+      if (at > free) out.push({ name: waiting, state: 'pending', from: free, to: at, note: '' });
       claim = s;
     } else if (claim && s.took_seconds !== undefined && s.event !== 'progressed') {
-      out.push({ name: `Attempt ${s.attempt ?? claim.attempt}, ${claim.node}/${claim.engine}`, state: s.error ? 'failed' : 'running', from: Date.parse(claim.at), to: at, note: s.error?.message ?? '' });
+      out.push({ name: attemptName(claim), state: s.error ? 'failed' : 'running', from: Date.parse(claim.at), to: at,
+        note: s.error?.message ?? '' });
       claim = undefined;
       free = at;
     } else if (s.event.startsWith('callback')) {
-      out.push({ name: 'Callback', state: s.error ? 'failed' : 'completed', from: at, to: at, note: s.error?.message ?? '' });
+      out.push({ name: t('Callback'), state: s.error ? 'failed' : 'completed', from: at, to: at, note: s.error?.message ?? '' });
     }
   }
-  if (claim && running) out.push({ name: `Attempt ${claim.attempt}, ${claim.node}/${claim.engine}`, state: 'running', from: Date.parse(claim.at), to: now, note: 'running' });
-  else if (steps.length === 1 && steps[0]?.event === 'submitted') out.push({ name: 'Waiting', state: 'pending', from: free, to: now, note: '' });
+  if (claim && running) out.push({ name: attemptName(claim), state: 'running', from: Date.parse(claim.at), to: now, note: '' });
+  if (steps.length === 1 && steps[0]?.event === 'submitted') out.push({ name: waiting, state: 'pending', from: free, to: now, note: '' });
   return out;
 }
 
@@ -51,6 +57,8 @@ export function timeline(steps, now, running) {
     const bar = h('span', { class: `bar ${s.state}` });
     bar.style.marginLeft = `${((s.from - start) / length) * 100}%`;
     bar.style.width = `${((s.to - s.from) / length) * 100}%`;
-    return h('div', { class: 'span', title: s.note }, h('span', { class: 'name' }, s.name), h('span', { class: 'track' }, bar), h('span', { class: 'number' }, s.to > s.from ? duration((s.to - s.from) / 1000) : ''));
+    return h('div', { class: 'span' }, h('span', { class: 'name' }, s.name),
+      h('span', { class: 'track', title: s.note, translate: 'no' }, bar),
+      h('span', { class: 'number' }, s.to > s.from ? duration((s.to - s.from) / 1000) : ''));
   }));
 }
