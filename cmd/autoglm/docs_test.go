@@ -46,7 +46,8 @@ func TestDocsExamples(t *testing.T) {
 			t.Run(filepath.Base(page)+":"+strconv.Itoa(1+bytes.Count(text[:at[0]], []byte("\n"))), func(t *testing.T) {
 				t.Parallel()
 				s := newSession(t)
-				s.embedded = slices.Contains([]string{"README.md", "python.md"}, filepath.Base(page)) // whose answers are those of the shipped model
+				// These pages show the answers of the shipped model.
+				s.embedded = slices.Contains([]string{"README.md", "README.zh-CN.md", "python.md"}, filepath.Base(page))
 				check[language](s, t, s.local(body))
 			})
 		}
@@ -62,7 +63,7 @@ func docPages(t *testing.T) []string {
 	pages, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, pages)
-	return append(pages, "../../README.md")
+	return append(pages, "../../README.md", "../../README.zh-CN.md")
 }
 
 // A session is a shell in a folder of its own. The first command that needs a node starts one, with the echo engine.

@@ -10,7 +10,11 @@ import { chromium } from 'playwright-core';
 
 /** @typedef {import('playwright-core').Page} Page */
 
-/** @type {{ urls: string[], key?: string, control: string, browser: string, shots: string }} */
+/**
+ * shipped is the URL of a single node with the shipped model, and model the path of a model's file.
+ * @type {{ urls: string[], key?: string, control: string, browser: string, shots: string,
+ *   shipped: string, model: string }}
+ */
 export const given = JSON.parse(process.env.AUTOGLM_DASHBOARD ?? '{}');
 export const [base] = given.urls;
 export const markup = `<img src=x onerror="window.ran=1"><script>window.ran=1</script>"'&lt;`;
@@ -49,6 +53,26 @@ export async function api(method, path, body, type = 'application/json') {
   return text ? JSON.parse(text.split('\n')[0]) : null;
 }
 
+/** Waits until a condition is true. @param {() => Promise<unknown>} condition */
+export async function until(condition) {
+  for (const end = Date.now() + patience; !await condition();) {
+    assert.ok(Date.now() < end, `still false: ${condition}`);
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+}
+
+/**
+ * @param {string} name
+ * @param {string | Buffer} content
+ * @returns {Promise<string>} the id of the file
+ */
+export async function upload(name, content) {
+  const form = new FormData();
+  form.append('purpose', 'batch');
+  form.append('file', new Blob([content]), name);
+  return (await api('POST', 'files', form)).id;
+}
+
 /** @param {string} hash @param {Page} [p] */
 export const open = (hash, p = page) => p.goto(`${base}/${hash}`);
 
@@ -69,7 +93,8 @@ export async function newPage(o) {
   const p = await context.newPage();
   p.on('pageerror', (err) => problems.push(err.message));
   p.on('console', (m) => { if (/Content Security Policy|Refused to/.test(m.text())) problems.push(m.text()); });
-  p.on('request', (r) => { if (![...given.urls, 'data:', 'blob:'].some((u) => r.url().startsWith(u))) problems.push(r.url()); });
+  const allowed = [...given.urls, given.shipped, 'data:', 'blob:'];
+  p.on('request', (r) => { if (!allowed.some((u) => r.url().startsWith(u))) problems.push(r.url()); });
   return p;
 }
 

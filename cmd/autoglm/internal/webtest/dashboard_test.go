@@ -1,6 +1,7 @@
 package webtest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -43,10 +44,11 @@ func TestTheDashboard(t *testing.T) {
 	if os.Getenv("AUTOGLM_SCREENSHOTS") == "" {
 		shots = t.TempDir()
 	}
-	given, err := json.Marshal(map[string]any{"urls": c.urls, "key": c.key, "control": c.control, "browser": browser, "shots": shots})
+	given, err := json.Marshal(map[string]any{"urls": c.urls, "key": c.key, "control": c.control, "browser": browser, "shots": shots,
+		"shipped": startShipped(t), "model": otherModel(t)})
 	require.NoError(t, err)
 	// The files share the cluster. The file operator is last, because it kills a node.
-	for _, name := range []string{"frame", "workspace", "operator"} {
+	for _, name := range []string{"frame", "messages", "workspace", "pages", "operator"} {
 		t.Run(name, func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "browser/"+name+".test.js")
 			cmd.Dir = web
@@ -67,21 +69,13 @@ type cluster struct {
 
 func start(t *testing.T) *cluster {
 	t.Helper()
-	bin, err := filepath.Abs("../../../../bin/autoglm")
-	require.NoError(t, err)
-	_, err = os.Stat(bin)
-	require.NoError(t, err, "run: make build")
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/models", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"data":[{"id":%q}]}`, model) })
 	mux.HandleFunc("POST /v1/chat/completions", answer)
 	around := httptest.NewServer(mux)
 	t.Cleanup(around.Close)
-	c, err := dev.Open(dev.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Nodes: nodes, StopMax: 10 * time.Second,
-		Args:    []string{"--shards", "4", "--engine", around.URL, "--set", "access.keys=required", "--set", "broker.allow=" + around.Listener.Addr().String()},
-		Command: func(_ string, args []string) *exec.Cmd { return exec.Command(bin, args...) }})
-	require.NoError(t, err)
-	t.Cleanup(func() { c.Close(t.Context()) }) // its context is over by then: they are killed
-	require.NoError(t, c.Start(t.Context()))
+	c := startNodes(t, nodes, "--shards", "4", "--engine", around.URL, "--set", "access.keys=required",
+		"--set", "broker.allow="+around.Listener.Addr().String())
 	mux.HandleFunc("POST /kill/{i}", func(w http.ResponseWriter, r *http.Request) {
 		i, err := strconv.Atoi(r.PathValue("i"))
 		if err == nil {
@@ -101,6 +95,36 @@ func start(t *testing.T) *cluster {
 	return k
 }
 
+// startShipped starts one node with the shipped model and without keys, and returns its URL.
+func startShipped(t *testing.T) string {
+	t.Helper()
+	return startNodes(t, 1, "--shards", "1", "--set", "model.workers=1").Nodes()[0].URL
+}
+
+func startNodes(t *testing.T, n int, args ...string) *dev.Cluster {
+	t.Helper()
+	bin, err := filepath.Abs("../../../../bin/autoglm")
+	require.NoError(t, err)
+	_, err = os.Stat(bin)
+	require.NoError(t, err, "run: make build")
+	c, err := dev.Open(dev.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Nodes: n, StopMax: 10 * time.Second, Args: args,
+		Command: func(_ string, args []string) *exec.Cmd { return exec.Command(bin, args...) }})
+	require.NoError(t, err)
+	t.Cleanup(func() { c.Close(t.Context()) }) // its context is over by then: they are killed
+	require.NoError(t, c.Start(t.Context()))
+	return c
+}
+
+// otherModel returns the path of a model's file that can replace the shipped model.
+func otherModel(t *testing.T) string {
+	t.Helper()
+	weights, err := os.ReadFile("../../../glm-worker/model/tinyglm.gguf")
+	require.NoError(t, err)
+	path := filepath.Join(t.TempDir(), "other.gguf")
+	require.NoError(t, os.WriteFile(path, weights, 0o600))
+	return path
+}
+
 func (k *cluster) serves(url string) bool {
 	req, err := http.NewRequest("GET", url+"/v1/models/"+model, nil)
 	if err != nil {
@@ -115,7 +139,7 @@ func (k *cluster) serves(url string) bool {
 	return res.StatusCode == http.StatusOK
 }
 
-// answer repeats a prompt, but refuses one that begins with "bad".
+// answer serves reply, but refuses a prompt that begins with "bad".
 func answer(w http.ResponseWriter, r *http.Request) {
 	var q struct {
 		Messages []struct {
@@ -129,8 +153,29 @@ func answer(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `{"error":{"message":"the engine refuses <b>this</b> prompt","type":"invalid_request_error"}}`)
 		return
 	}
-	text := q.Messages[len(q.Messages)-1].Content
+	text, finish := reply(q.Messages[len(q.Messages)-1].Content)
 	_ = json.NewEncoder(w).Encode(map[string]any{"id": "x", "object": "chat.completion", "created": 1, "model": model,
-		"choices": []any{map[string]any{"index": 0, "finish_reason": "stop", "message": map[string]string{"role": "assistant", "content": text}}},
+		"choices": []any{map[string]any{"index": 0, "finish_reason": finish,
+			"message": map[string]string{"role": "assistant", "content": text}}},
 		"usage":   map[string]int{"prompt_tokens": len(text) / 4, "completion_tokens": len(text) / 4, "total_tokens": len(text) / 2}})
+}
+
+// doubtfulAnswers are in no passage.
+var doubtfulAnswers = map[string]string{"Who founded Nordwind?": "Maria Kovac", "How many offices has Nordwind?": "37"}
+
+// reply repeats a prompt. A question about documents gets its first passage as the answer.
+func reply(prompt string) (text, finishReason string) {
+	switch passages, isQuestion := strings.CutPrefix(prompt, "[1] "); {
+	case prompt == "[cut off]":
+		return prompt, "length"
+	case prompt == "[empty]":
+		return "", "stop"
+	case isQuestion:
+		first, _, _ := strings.Cut(passages, "\n")
+		_, question, _ := strings.Cut(passages, "\nQuestion: ")
+		answer := cmp.Or(doubtfulAnswers[question], first)
+		reading, _ := json.Marshal(map[string]any{"reasoning": first, "answer": answer, "passages": []int{1}, "search": ""})
+		return string(reading), "stop"
+	}
+	return prompt, "stop"
 }

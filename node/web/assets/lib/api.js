@@ -121,10 +121,19 @@ export function at(...parts) {
  * @param {(part: number) => void} progress from 0 to 1
  * @returns {Promise<{ id: string, filename: string }>}
  */
-export function upload(file, progress) {
+export const upload = (file, progress) => sendFile('files', file, progress, { purpose: 'batch' });
+
+/**
+ * @param {string} path
+ * @param {File} file
+ * @param {(part: number) => void} progress from 0 to 1
+ * @param {Record<string, string>} [fields] of the form, beside the file
+ * @returns {Promise<any>}
+ */
+export function sendFile(path, file, progress, fields = {}) {
   return new Promise((resolve, reject) => {
     const form = new FormData();
-    form.append('purpose', 'batch');
+    for (const [name, value] of Object.entries(fields)) form.append(name, value);
     form.append('file', file);
     const request = new XMLHttpRequest(); // fetch does not tell how much was sent
     request.upload.addEventListener('progress', (event) => { if (event.lengthComputable) progress(event.loaded / event.total); });
@@ -134,7 +143,7 @@ export function upload(file, progress) {
       if (request.status < 300) resolve(JSON.parse(request.responseText));
       else reject(await refusal(new Response(request.responseText, { status: request.status })));
     });
-    request.open('POST', address('files'));
+    request.open('POST', address(path));
     for (const [name, value] of Object.entries(credentialHeaders())) request.setRequestHeader(name, value);
     request.send(form);
   });

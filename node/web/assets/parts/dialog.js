@@ -55,16 +55,33 @@ export function ask(o) {
         go.disabled = false;
       }
     });
-    const leave = () => dialog.close(); // it is about the page that was shown
-    addEventListener('hashchange', leave);
-    dialog.addEventListener('close', () => {
-      removeEventListener('hashchange', leave);
-      dialog.remove();
-      resolve(done);
-    });
-    document.body.append(dialog);
-    dialog.showModal();
+    dialog.addEventListener('close', () => resolve(done));
+    open(dialog);
   });
+}
+
+/**
+ * Shows something in a wide dialog without a form.
+ * @param {Child} title
+ * @param {...Child} content
+ */
+export function view(title, ...content) {
+  const dialog = h('dialog', { class: 'view', 'aria-labelledby': 'view-title' }, h('h2', { id: 'view-title' }, title), content,
+    h('div', { class: 'buttons' }, h('button', { type: 'button', onclick: () => dialog.close() }, t('Close'))));
+  open(dialog);
+  return dialog;
+}
+
+/** @param {HTMLDialogElement} dialog */
+function open(dialog) {
+  const leave = () => dialog.close(); // it is about the page that was shown
+  addEventListener('hashchange', leave);
+  dialog.addEventListener('close', () => {
+    removeEventListener('hashchange', leave);
+    dialog.remove();
+  });
+  document.body.append(dialog);
+  dialog.showModal();
 }
 
 /** Shows a message for some seconds. @param {string} text */

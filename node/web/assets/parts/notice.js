@@ -3,7 +3,7 @@
 import { h, svg } from '../lib/dom.js';
 import { problemOf } from '../lib/api.js';
 import { t } from '../lib/i18n.js';
-import { serverText } from '../lib/server-text.js';
+import { sentences } from '../lib/server-text.js';
 
 /** @typedef {import('../lib/dom.js').Child} Child */
 
@@ -13,8 +13,7 @@ import { serverText } from '../lib/server-text.js';
  */
 export function trouble(err, again) {
   const p = problemOf(err);
-  return h('div', { class: 'notice bad', role: 'alert' }, h('p', {}, serverText(p.message)),
-    p.remedy && h('p', { class: 'remedy' }, serverText(p.remedy)),
+  return h('div', { class: 'notice bad', role: 'alert' }, sentences(p).map((text, i) => h('p', { class: i > 0 && 'remedy' }, text)),
     p.requestID && p.status >= 500 && h('p', { class: 'faint' }, t('Request {id}', { id: p.requestID })),
     again && h('button', { type: 'button', onclick: again }, t('Try again')));
 }
