@@ -32,8 +32,11 @@ func (n *Node) openBulk() error {
 		Ended:   func(status string) { n.meter.BulkEnded.WithLabelValues(status).Inc() },
 		Admit:   n.poster.Admit,
 		Post:    func(ctx context.Context, d callback.Delivery) error { return n.poster.Post(ctx, d) },
-		Engines: n.batchEngines, Reserve: n.admitBytes, Versions: n.collectionVersions,
+		Engines: n.batchEngines, Reserve: n.admitBytes, Versions: n.collectionVersions, EmbeddingModel: n.svc.EmbeddingModel,
 		Tables: func(t *batch.Table, job bool) error {
+			if t.HasRounds() {
+				return member.VersionGate(n.svc.members(), member.LevelRounds, "a table with accuracy, merge_similar or match")
+			}
 			if t.NeedsFlows() {
 				return n.flowGate("a table with evaluate, checks, confidence, or a condition with a pattern, a range or a second cell")
 			}

@@ -145,7 +145,7 @@ func (o *Options) newPlanner(ctx context.Context, h *Header, why purpose, goOn f
 	if err != nil {
 		return nil, err
 	}
-	p := &planner{goOn: goOn}
+	p := &planner{goOn: goOn, byAsk: make([]askCounts, len(q.Asks))}
 	if h.Job != nil {
 		if p.cache, err = o.openCache(ctx, tenant.Of(h.InputFile), h, q); err != nil {
 			return nil, err

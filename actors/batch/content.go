@@ -267,9 +267,10 @@ func (s *stoppable) Write(p []byte) (int, error) {
 // without a reason.
 func (x *answered) neededNotes() (notes columns.Notes, err error) {
 	_, _, failed := x.s.Counts()
-	notes = columns.Notes{Errors: x.notes.Errors || failed+x.s.Incomplete+x.head.Refused > 0, Warnings: x.notes.Warnings || x.s.Warned > 0}
+	failed += x.s.Incomplete - x.s.Auxiliary.Failed
+	notes = columns.Notes{Errors: x.notes.Errors || failed+x.head.Refused > 0, Warnings: x.notes.Warnings || x.s.Warned > 0}
 	for batch := 0; batch < len(x.reaches) && !x.head.Counted && !notes.Errors && err == nil; batch++ {
-		notes.Errors, err = x.anyAnswer(batch, x.reaches[batch], func(a columns.Answer) bool { return a.Incomplete })
+		notes.Errors, err = x.anyAnswer(batch, 0, x.reaches[batch], func(a columns.Answer) bool { return a.Incomplete })
 	}
 	return notes, err
 }
@@ -362,12 +363,14 @@ func (x *answered) marked() (bool, error) {
 	if x.head.Wide {
 		return true, nil
 	}
-	return x.anyAnswer(0, min(x.s.Reach, wideLook), func(a columns.Answer) bool { return columns.Wide(a.Text + a.Sources) })
+	wide := func(a columns.Answer) bool { return columns.Wide(a.Text + a.Sources) }
+	first := x.s.Rounds.Lines // The plan has looked at the answers of the rounds.
+	return x.anyAnswer(0, first, min(x.s.Reach, first+wideLook), wide)
 }
 
-// anyAnswer reports whether match is true for one of the first lines of x.batches[batch].
-func (x *answered) anyAnswer(batch int, lines uint64, match func(columns.Answer) bool) (bool, error) {
-	for from := uint64(0); from < lines; from += contentRows {
+// anyAnswer reports whether match is true for a line of x.batches[batch], from first up to lines.
+func (x *answered) anyAnswer(batch int, first, lines uint64, match func(columns.Answer) bool) (bool, error) {
+	for from := first; from < lines; from += contentRows {
 		var cells []cell
 		for n := from; n < min(lines, from+contentRows); n++ {
 			cells = append(cells, cell{batch: batch, line: int64(n)})

@@ -230,12 +230,17 @@ func (b *Batches) forgetAnswers(ctx context.Context, id string, h *Header, cells
 		return err
 	}
 	var ids []string
+	var entries []*answercache.Entry
 	for _, c := range cells {
-		if c.values == nil {
-			ids = append(ids, cache.answerID(c.ask, cache.model(c.ask), c.prompt))
+		if c.values != nil {
+			continue
+		}
+		ids, entries = append(ids, cache.answerID(c.ask, cache.model(c.ask), c.prompt)), append(entries, nil)
+		if q.Asks[c.ask].Accuracy > 0 {
+			entries[len(entries)-1] = &answercache.Entry{Job: h.Job.ID} // See isAskAgain.
 		}
 	}
-	return cache.Update(ctx, ids, func(int, *answercache.Entry) *answercache.Entry { return nil })
+	return cache.Update(ctx, ids, func(i int, _ *answercache.Entry) *answercache.Entry { return entries[i] })
 }
 
 // text returns the corrected answer.

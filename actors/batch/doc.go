@@ -13,6 +13,7 @@
 //	none        tabled       -> expanding
 //	expanding   expanded     -> validating
 //	expanding   planning     -> expanding
+//	expanding   round_began  -> in_progress
 //	expanding   rejected     -> failed
 //	expanding   paused       -> expanding
 //	expanding   resumed      -> expanding
@@ -32,6 +33,7 @@
 //	in_progress prioritized  -> in_progress
 //	in_progress cancel_asked -> cancelling
 //	in_progress timed_out    -> expiring
+//	in_progress round_ended  -> expanding
 //	in_progress drained      -> finalizing
 //	expiring    progressed   -> expiring
 //	expiring    finished     -> expired
@@ -67,6 +69,14 @@
 //	             └──────────────────── answercache ◄── corrections ◄────────┘
 //
 // A retry or a correction plans the table again, as another batch, and so asks only what changed.
+//
+// Some columns are filled by a procedure that sees the whole column, such as that of a question
+// with an accuracy. It runs before the planner, and gets embeddings and answers in rounds. A round
+// is further lines of the same batch:
+//
+//	table ──► procedure ──► predictions ──► planner
+//	           ▲     └──► lines of a Round ──► tasks ──┐
+//	           └───────────────────────────────────────┘
 //
 // Left to others: the tasks themselves, and the rows of their lines (actors/pipeline/taskactor); the files (actors/file); HTTP (node/api/openai).
 package batch

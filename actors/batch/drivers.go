@@ -71,6 +71,8 @@ type Options struct {
 	Tables  func(t *Table, job bool) error    // refuses a table while not all nodes know its features; nil: they do
 	Engines func(ctx context.Context) Engines // as they are now
 
+	EmbeddingModel func(ctx context.Context) string // that is served, or ""; nil: none is
+
 	// Versions returns a text that changes with the collections that a task searches, or "" if it
 	// searches none. Versions may be nil.
 	Versions func(ctx context.Context, s *task.Spec) (string, error)

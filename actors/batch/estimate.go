@@ -75,6 +75,9 @@ func (b *Batches) Estimate(ctx context.Context, file string, t *Table) (*Estimat
 		return nil, err
 	}
 	e := &Estimate{PlanCounts: p.counts, Seconds: new(float64), Notes: p.notes()}
+	if t.HasRounds() {
+		e.Notes = append(e.Notes, "the estimate assumes that the model answers each question, and leaves out the requests of rounds")
+	}
 	for ask, l := range loads {
 		e.add(l, slices.DeleteFunc(slices.Clone(p.cache.engines.All), func(x Engine) bool { return !x.Takes(p.cache.model(ask)) }))
 	}

@@ -30,6 +30,9 @@ func (o *Options) dropTable(ctx context.Context, batch string, expansions int) e
 func (d *worker) expansion(ctx context.Context, s State) (Fact, error) {
 	ctx = tenant.With(ctx, tenant.Of(d.ID))
 	f, err := d.store(ctx, s)
+	if errors.Is(err, errChanged) {
+		return Fact{}, nil
+	}
 	if err == nil || ctx.Err() != nil || gone(err) || fault.KindOf(err).Retryable() {
 		return f, err
 	}
@@ -46,31 +49,43 @@ var (
 )
 
 func (d *worker) store(ctx context.Context, s State) (Fact, error) {
-	h, write := *s.Header, d.storeCells
-	if h.Job != nil {
-		if err := d.dropPlans(ctx, d.ID, s.Expansions-1); err != nil {
-			return Fact{}, err
-		}
-		write = func(ctx context.Context, p *planner, h *Header) error { return d.storePlan(ctx, p, h, s.Expansions) }
-	}
-	p, err := d.newPlanner(ctx, &h, purpose{expansion: true}, func() error {
+	goOn := func() error {
 		if news, err := d.changed(ctx, Expanding); err != nil || news {
 			return cmp.Or[error](err, errChanged)
 		}
 		return context.Cause(ctx)
-	})
-	if err == nil {
-		defer p.close()
-		h.TableFile = h.InputFile
-		err = write(ctx, p, &h)
 	}
-	if errors.Is(err, errChanged) {
-		return Fact{}, nil
+	h := *s.Header
+	h.InputFile, h.TableFile = h.Input(), h.Input()
+	err := d.dropPlans(ctx, d.ID, s.Expansions-1)
+	var r *rounds
+	if err == nil && h.Table.HasRounds() {
+		r, err = d.runRounds(ctx, s, goOn)
 	}
 	if err != nil {
 		return Fact{}, err
 	}
-	h.TableNotes = p.notes()
+	p, err := d.newPlanner(ctx, &h, purpose{expansion: true}, goOn)
+	if err != nil {
+		return Fact{}, err
+	}
+	defer p.close()
+	if r != nil {
+		s = r.state
+		p.follow(r)
+	}
+	if h.Job != nil {
+		err = d.storePlan(ctx, p, &h, s.Expansions)
+	} else {
+		err = d.storeCells(ctx, p, &h)
+	}
+	if err != nil {
+		return Fact{}, err
+	}
+	h.TableNotes = append(p.notes(), h.Table.accuracyNotes(p.q)...)
+	if r != nil {
+		h.TableNotes = append(h.TableNotes, r.notes...)
+	}
 	return Fact{Event: Expanded, Header: &h}, nil
 }
 
@@ -132,6 +147,9 @@ func (d *worker) storePlan(ctx context.Context, p *planner, h *Header, expansion
 	}
 	if strings.Join(p.cache.versions, "") != "" {
 		plan.Versions = p.cache.versions
+	}
+	if p.rounds != nil {
+		plan.Cascades = p.rounds.reports(p.byAsk)
 	}
 	job.Plan, h.Job = plan, &job
 	rows.head.Labels = p.labels

@@ -19,7 +19,7 @@ type harvester struct {
 
 // beginHarvest prepares the driver of a job for harvest.
 func (d *worker) beginHarvest(ctx context.Context, s *State, f *flow) error {
-	if s.Header.plan() == nil {
+	if s.Header.plan() == nil && s.Round == nil {
 		return nil
 	}
 	q, err := s.Header.questions()

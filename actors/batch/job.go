@@ -18,6 +18,8 @@ type Job struct {
 	Run     int    `json:"run"`               // from 1
 	Request string `json:"request,omitempty"` // identifies the retry that started this run
 	Plan    *Plan  `json:"plan,omitempty"`    // nil until the table is expanded
+
+	EmbeddingModel string `json:"embedding_model,omitempty"` // of a table with rounds, chosen at its creation
 }
 
 // Plan is what the expansion of a run has found.
@@ -27,6 +29,7 @@ type Plan struct {
 	Dependent bool                `json:"dependent,omitempty"` // Lines wait for other lines.
 	Examples  [][]columns.Example `json:"examples,omitempty"`  // of each question
 	Versions  []string            `json:"versions,omitempty"`  // of each question; see jobCache
+	Cascades  []Cascade           `json:"cascades,omitempty"`  // of each question with an accuracy
 }
 
 // PlanCounts says what became of the cells of a table before any question was asked.
@@ -37,6 +40,10 @@ type PlanCounts struct {
 	Reused  uint64 `json:"reused" doc:"Cells with an answer from the cache, or with a correction."`
 	Same    uint64 `json:"same" doc:"Cells with the new question of another cell."`
 	Refused uint64 `json:"refused" doc:"Cells that cannot be asked, for example because they are too long."`
+
+	Predicted       uint64 `json:"predicted,omitempty" required:"false" doc:"Cells that were filled without a question to the model."`
+	Auxiliary       uint64 `json:"auxiliary,omitempty" required:"false" doc:"Of new: requests for embeddings, to a first model or about pairs."`
+	AuxiliaryFailed uint64 `json:"auxiliary_failed,omitempty" required:"false" doc:"Of auxiliary. No cell has failed with them."`
 }
 
 // plan returns the Plan of a job that has one, or nil.
@@ -130,7 +137,7 @@ func (b *Batches) retryJob(ctx context.Context, request, of string, again Again)
 func (b *Batches) nextRun(ctx context.Context, last Item, request string, again Again) (Item, error) {
 	h := *last.State.Header
 	h.InputFile, h.TableFile, h.Cells, h.TableNotes = h.Input(), "", "", nil
-	h.RetryOf, h.Job = last.ID, &Job{ID: h.Job.ID, Run: h.Job.Run + 1, Request: request}
+	h.RetryOf, h.Job = last.ID, &Job{ID: h.Job.ID, Run: h.Job.Run + 1, Request: request, EmbeddingModel: h.Job.EmbeddingModel}
 	h.Priority, h.Budget = last.State.Priority, last.State.Budget
 	if err := again.apply(&h); err != nil {
 		return Item{}, err

@@ -90,12 +90,10 @@ func (o *Options) openCache(ctx context.Context, tenantName string, h *Header, q
 		if h.plan() == nil && q.Asks[i].TakesExamples() {
 			q.Asks[i].Examples = examplesOf(list)
 		}
-		spec := q.Spec(i, "")
-		spec.Model = ""
-		c.requests = append(c.requests, spec.Hash())
+		c.requests = append(c.requests, requestOf(q, i))
 		c.versions = append(c.versions, "")
 		if o.Versions != nil {
-			if c.versions[i], err = o.Versions(tenant.With(ctx, tenantName), spec); err != nil {
+			if c.versions[i], err = o.Versions(tenant.With(ctx, tenantName), q.Spec(i, "")); err != nil {
 				return nil, err
 			}
 		}
@@ -106,8 +104,19 @@ func (o *Options) openCache(ctx context.Context, tenantName string, h *Header, q
 	return c, nil
 }
 
+// requestOf identifies the task of a question, without its prompt and its model.
+func requestOf(q *columns.Questions, ask int) string {
+	spec := q.Spec(ask, "")
+	spec.Model = ""
+	return spec.Hash()
+}
+
 func (c *jobCache) answerID(ask int, model, prompt string) string {
-	return c.ID("answer", c.table.Cache, model, c.requests[ask], prompt)
+	return c.requestID(model, c.requests[ask], prompt)
+}
+
+func (c *jobCache) requestID(model, request, prompt string) string {
+	return c.ID("answer", c.table.Cache, model, request, prompt)
 }
 
 // correctionID does not depend on the model or its options, so a correction outlives their changes.
@@ -146,21 +155,29 @@ func (c *jobCache) lookup(ctx context.Context, ask int, prompts []string) ([]*an
 	if err != nil {
 		return nil, err
 	}
-	shared := c.table.Reuse && !c.table.Fresh
 	for i, e := range found[:len(prompts)] {
 		if c.corrected[ask] && found[len(prompts)+i] != nil {
 			found[i] = found[len(prompts)+i]
-		} else if e != nil && (e.Job != c.job || c.job == "") && (!shared || !c.isCurrent(ask, e)) {
+		} else if !c.mayUse(e, model, c.versions[ask]) {
 			found[i] = nil
 		}
 	}
 	return found[:len(prompts)], nil
 }
 
-// isCurrent reports whether the models and the collections of an answer are unchanged.
-func (c *jobCache) isCurrent(ask int, e *answercache.Entry) bool {
-	return e.Versions == c.versions[ask] && c.engines.serve(c.model(ask), e.Identities)
+// mayUse reports whether an answer is the job's own, or may be reused because its models and its
+// collections are unchanged. e may be nil.
+func (c *jobCache) mayUse(e *answercache.Entry, model, versions string) bool {
+	if e == nil {
+		return false
+	}
+	shared := c.table.Reuse && !c.table.Fresh
+	return e.Job == c.job && c.job != "" || shared && e.Versions == versions && c.engines.serve(model, e.Identities)
 }
+
+// isAskAgain reports whether an entry stands for an answer that a person wants from the model. It
+// keeps the job from predicting that answer.
+func isAskAgain(e *answercache.Entry) bool { return e != nil && e.Text == "" && !e.Permanent }
 
 func cachedAnswer(e *answercache.Entry) columns.Answer {
 	return columns.Answer{Text: e.Text, Answered: true, Reused: !e.Permanent, Corrected: e.Permanent, Sources: e.Sources}
@@ -176,12 +193,14 @@ func (c *jobCache) keep(ctx context.Context, lines []task.Record) error {
 		if r.State != task.Completed || r.Supplied() != "" || r.Warning() != "" || !answerOf(r, true).Answered {
 			continue
 		}
-		if ask := c.askOf(r); c.q.Asks[ask].Fits(r.Text()) {
-			ids, entries = append(ids, c.answerID(ask, r.Model, columns.PromptOf(r.Spec))), append(entries, c.entryOf(ask, r))
+		if id := cachedUnder(r.Line.CustomID); id != "" {
+			ids, entries = append(ids, id), append(entries, c.entryOf(r, ""))
+		} else if ask := c.askOf(r); ask >= 0 && c.q.Asks[ask].Fits(r.Text()) {
+			ids, entries = append(ids, c.answerID(ask, r.Model, columns.PromptOf(r.Spec))), append(entries, c.entryOf(r, c.planned[ask]))
 		}
 	}
 	err := c.Update(ctx, ids, func(i int, old *answercache.Entry) *answercache.Entry {
-		if old != nil && old.Job == c.job { // Cells that depend on it may have used it.
+		if old != nil && old.Job == c.job && !isAskAgain(old) { // Cells that depend on it may have used it.
 			return old
 		}
 		return entries[i]
@@ -198,10 +217,10 @@ func (c *jobCache) askOf(r *task.Record) int {
 	return slices.IndexFunc(c.q.Asks, func(a columns.Ask) bool { return a.Columns[0].Name == column })
 }
 
-func (c *jobCache) entryOf(ask int, r *task.Record) *answercache.Entry {
+func (c *jobCache) entryOf(r *task.Record, versions string) *answercache.Entry {
 	tokens := r.Tokens()
 	e := &answercache.Entry{Text: r.Text(), Job: c.job, PromptTokens: tokens.Prompt, OutputTokens: tokens.Output}
-	e.Versions, e.Sources = c.planned[ask], columns.SourcesOf(r.Citations())
+	e.Versions, e.Sources = versions, columns.SourcesOf(r.Citations())
 	for _, a := range r.Answers {
 		e.Seconds += a.EndedAt.Sub(a.StartedAt).Seconds()
 		for _, identity := range a.Identities() {

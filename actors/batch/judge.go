@@ -175,7 +175,7 @@ func (d *worker) judged(ctx context.Context, s State, look func(context.Context,
 	if f.Event == Rejected {
 		f.URLs = d.urls(s)
 	}
-	if _, err = d.report(ctx, f, nil); err == nil && f.Event == Rejected && s.Header.Table != nil {
+	if s, err = d.report(ctx, f, nil); err == nil && s.Phase == Failed && s.Header.Table != nil {
 		err = d.dropTable(ctx, d.ID, s.Expansions)
 	}
 	return err

@@ -225,6 +225,7 @@ func report(c *entity.Context[State, Fact], m Report) {
 	f := m.Fact
 	f.At = c.Now()
 	_, ok := Next(s.Phase, f.Event)
+	ok = ok && s.fitsRound(f)
 	if f.Expander != nil {
 		f.Priority = s.Priority
 		ok = s.Phase == Expanding && !slices.Equal(s.Expanders, f.Expander.apply(s.Expanders))

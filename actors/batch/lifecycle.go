@@ -45,20 +45,23 @@ const (
 	Tabled            // a client asked for one whose input is a table
 	Expanded          // the lines of the table are stored
 	Planning          // Another expansion of a job begins.
+	RoundBegan        // A job has stored the lines of a round.
+	RoundEnded        // Each of them has ended.
 	numEvents
 )
 
 var phaseNames = [numPhases]string{"none", "expanding", "validating", "in_progress", "expiring", "cancelling", "finalizing", "completed", "failed", "expired", "cancelled"}
 var eventNames = [numEvents]string{"", "created", "accepted", "rejected", "progressed", "paused", "resumed", "prioritized", "cancel_asked", "timed_out",
-	"drained", "finished", "hook_sent", "hook_lost", "hook_gave_up", "tabled", "expanded", "planning"}
+	"drained", "finished", "hook_sent", "hook_lost", "hook_gave_up", "tabled", "expanded", "planning", "round_began", "round_ended"}
 
 // lifecycle is the whole life of a batch; doc.go draws it and a test compares them.
 var lifecycle = [numPhases][numEvents]Phase{
 	None: {Created: Validating, Tabled: Expanding},
-	Expanding: {Planning: Expanding, Expanded: Validating, Rejected: Failed,
+	Expanding: {Planning: Expanding, Expanded: Validating, Rejected: Failed, RoundBegan: InProgress,
 		Paused: Expanding, Resumed: Expanding, Prioritized: Expanding, CancelAsked: Cancelling, TimedOut: Expiring},
 	Validating: {Accepted: InProgress, Rejected: Failed, Paused: Validating, Resumed: Validating, Prioritized: Validating, CancelAsked: Cancelling, TimedOut: Expiring},
-	InProgress: {Progressed: InProgress, Paused: InProgress, Resumed: InProgress, Prioritized: InProgress, CancelAsked: Cancelling, TimedOut: Expiring, Drained: Finalizing},
+	InProgress: {Progressed: InProgress, Paused: InProgress, Resumed: InProgress, Prioritized: InProgress, CancelAsked: Cancelling,
+		TimedOut: Expiring, Drained: Finalizing, RoundEnded: Expanding},
 	Expiring:   {Progressed: Expiring, Finished: Expired},
 	Cancelling: {Progressed: Cancelling, Finished: Cancelled},
 	Finalizing: {Finished: Completed},

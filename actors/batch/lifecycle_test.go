@@ -33,7 +33,7 @@ func TestLifecycle(t *testing.T) {
 			n++
 			require.Equal(t, want, next.String(), "%v %v", p, e)
 			require.True(t, !p.Final() || next == p, "a final phase is for ever: %v %v", p, e)
-			require.True(t, p == None || next != None && next >= p || p == next, "no phase comes back: %v %v", p, e)
+			require.True(t, p == None || next >= p || e == RoundEnded, "no phase comes back: %v %v", p, e)
 		}
 	}
 	require.Len(t, drawn, n)
@@ -73,6 +73,8 @@ func TestApply(t *testing.T) {
 			f.Header = head
 		case Accepted:
 			f.Total = 10
+		case RoundBegan:
+			f.Header, f.Round, f.Total = head, &Round{Number: 1}, 10
 		case Progressed:
 			f.Progress = &Progress{Line: 6, Offset: 60, Reach: 10, Tally: Tally{Completed: 3, Failed: 2}}
 		case Rejected, Finished:
@@ -105,8 +107,8 @@ func TestApply(t *testing.T) {
 			}
 			if e == Drained {
 				s.Progress = Progress{Line: s.Total, Reach: s.Total, Tally: Tally{Completed: s.Total}}
-			} else {
-				s = states[p]
+			} else if s = states[p]; e == RoundEnded {
+				s.Round, s.Completed = &Round{Number: 1}, s.Total-s.Failed
 			}
 			want, ok := Next(p, e)
 			got, err := s.Apply(f)

@@ -29,7 +29,8 @@ const (
 	tagFailed
 	tagReused
 	tagCorrected
-	tagCited // like tagReused, followed by the sources
+	tagCited     // like tagReused, followed by the sources
+	tagPredicted // the text, followed by who gave it
 )
 
 // A planMark follows so many rows, or so many bytes.
@@ -82,6 +83,8 @@ func (w *planWriter) write(r *plannedRow) error {
 		switch {
 		case c.line >= 0:
 			b = binary.AppendUvarint(append(b, tagLine), uint64(c.line))
+		case c.known.Predicted:
+			b = appendText(appendText(append(b, tagPredicted), c.known.Text), c.known.By)
 		case c.known.Corrected:
 			b = appendText(append(b, tagCorrected), c.known.Text)
 		case c.known.Sources != "":
@@ -165,6 +168,8 @@ func (p *planReader) row() *plannedRow {
 			c.known = columns.Answer{Text: p.text(), Answered: true, Reused: tag == tagReused, Corrected: tag == tagCorrected}
 		case tagCited:
 			c.known = columns.Answer{Text: p.text(), Answered: true, Reused: true, Sources: p.text()}
+		case tagPredicted:
+			c.known = columns.Answer{Text: p.text(), Answered: true, Predicted: true, By: p.text()}
 		case tagFailed:
 			c.known.Failure = p.text()
 		default:

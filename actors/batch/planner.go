@@ -31,6 +31,7 @@ type planner struct {
 	sample map[uint64]bool // the rows that are planned; nil: all
 	labels *labels         // of an evaluation
 	seen   *seen
+	rounds *rounds // nil: no procedure has run
 
 	line   func(ask int, prompt string, line []byte) error // gets each line; prompt is "" while it depends on another line
 	row    func(*plannedRow) error                         // gets each planned row, after its lines
@@ -38,6 +39,7 @@ type planner struct {
 	goOn   func() error                                    // is called for each row, and ends the planning with an error
 
 	counts PlanCounts
+	byAsk  []askCounts
 	wide   bool // A cell or an answer has characters beyond ASCII.
 }
 
@@ -59,6 +61,13 @@ type plannedCell struct {
 }
 
 func (c *plannedCell) open() bool { return c.prompt != "" || c.waits }
+
+// follow makes the planner use the results of the rounds, and number its lines after theirs.
+func (p *planner) follow(r *rounds) {
+	s := &r.state
+	p.rounds, p.wide = r, r.wide
+	p.counts.New, p.counts.Auxiliary, p.counts.AuxiliaryFailed = s.Total, s.Auxiliary.Lines, s.Auxiliary.Failed
+}
 
 // run plans the table, up to the first limit rows that have a question; 0: all.
 func (p *planner) run(ctx context.Context, limit int) error {
@@ -198,16 +207,32 @@ func (p *planner) lookup(ctx context.Context, rows []*plannedRow, ask int) error
 	}
 	for _, r := range rows {
 		c := &r.answers[ask]
-		if c.prompt == "" || found[at[c.prompt]] == nil {
+		if c.prompt == "" {
 			continue
 		}
-		e := found[at[c.prompt]]
-		c.prompt, c.known, p.wide = "", cachedAnswer(e), p.wide || columns.Wide(e.Text+e.Sources)
-		if p.reused != nil {
-			p.reused(ask, e)
+		if known, ok := p.known(ask, c.prompt, found[at[c.prompt]]); ok {
+			c.prompt, c.known, p.wide = "", known, p.wide || columns.Wide(known.Text+known.Sources)
 		}
 	}
 	return nil
+}
+
+// known returns the outcome of a prompt that needs no line. e is its entry in the cache, or nil.
+// The order of precedence is a correction, a line of a round, a cached answer and a prediction.
+func (p *planner) known(ask int, prompt string, e *answercache.Entry) (columns.Answer, bool) {
+	if _, asked := p.rounds.lineOf(ask, prompt); asked && (e == nil || !e.Permanent) || isAskAgain(e) {
+		return columns.Answer{}, false
+	}
+	if e != nil {
+		if p.reused != nil {
+			p.reused(ask, e)
+		}
+		return cachedAnswer(e), true
+	}
+	if a, ok := p.rounds.predicted(ask, prompt); ok {
+		return a, true
+	}
+	return columns.Answer{Skipped: true}, p.q.Asks[ask].Computed
 }
 
 // number counts a cell, and gives it a line if it has no answer.
@@ -219,8 +244,12 @@ func (p *planner) number(r *plannedRow, ask int) error {
 	}
 	if !c.known.Skipped {
 		p.counts.Cells++
+		p.byAsk[ask].cells++
 	}
 	switch {
+	case c.known.Predicted:
+		p.counts.Predicted++
+		p.byAsk[ask].predicted++
 	case c.known.Answered:
 		p.counts.Reused++
 	case c.known.Failure != "":
@@ -229,11 +258,18 @@ func (p *planner) number(r *plannedRow, ask int) error {
 	if !c.open() {
 		return nil
 	}
+	next, asked := p.rounds.lineOf(ask, c.prompt)
+	if !asked {
+		next = p.counts.New
+	}
 	sum := sha256.Sum256(request)
-	line, known, err := p.seen.number([16]byte(sum[:16]), p.counts.New)
+	line, known, err := p.seen.number([16]byte(sum[:16]), next)
 	if c.line = int64(line); err != nil || known {
 		p.counts.Same++
 		return err
+	}
+	if p.byAsk[ask].lines++; asked {
+		return nil
 	}
 	p.counts.New++
 	id, err := json.Marshal(customID(r.number, &p.q.Asks[ask]))

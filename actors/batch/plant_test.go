@@ -45,6 +45,7 @@ type plant struct {
 	gate    chan struct{} // the engine answers while it is closed; see hold
 	echo    *held
 	swapped atomic.Bool // The engine seems to have another model.
+	embeds  atomic.Bool // An embedding model is served.
 
 	mu    sync.Mutex
 	posts []callback.Delivery
@@ -62,6 +63,8 @@ type held struct {
 	gate chan struct{}
 	late chan struct{} // Prompts that begin with lateMark wait for this one instead.
 
+	script atomic.Pointer[func(*engine.Request) (*engine.Response, error)] // answers instead, if it is set
+
 	mu    sync.Mutex
 	asked []string // the last message of each request
 	last  *engine.Request
@@ -70,6 +73,9 @@ type held struct {
 const lateMark = "#echo latency=3ms\n"
 
 func (h *held) Do(ctx context.Context, r *engine.Request) (*engine.Response, error) {
+	if script := h.script.Load(); script != nil {
+		return (*script)(r)
+	}
 	gate := h.gate
 	if strings.HasPrefix(r.Messages[len(r.Messages)-1].Content, lateMark) {
 		gate = h.late
@@ -101,7 +107,8 @@ func newPlant(t *testing.T, window int) *plant {
 	p.echo = &held{Echo: engine.NewEcho(engine.EchoOptions{Directives: true}), gate: p.gate, late: make(chan struct{})}
 	var err error
 	p.sys, err = actors.New(actors.Options{
-		Node: "n1", Store: p.store, Engines: []actors.Engine{{Engine: p.echo, Identity: "echo", Concurrency: 64, Prefetch: 64}},
+		Node: "n1", Store: p.store,
+		Engines:   []actors.Engine{{Engine: p.echo, Identity: "echo", Concurrency: 64, Prefetch: 64, Endpoints: engine.EchoEndpoints()}},
 		Policy:    policy,
 		Window:    dispatch.DefaultWindow(),
 		Reconcile: 250 * time.Millisecond, Runner: &engine.Runner{Meter: m, Now: p.now}, Meter: m, Now: p.now, Log: log, Kinds: janitor.Kinds(),
@@ -126,7 +133,8 @@ func newPlant(t *testing.T, window int) *plant {
 			}
 			return batch.Engines{All: []batch.Engine{e}}
 		},
-		Hooks: []string{"http://hook/"}, Post: p.post,
+		EmbeddingModel: func(context.Context) string { return map[bool]string{true: "embedder"}[p.embeds.Load()] },
+		Hooks:          []string{"http://hook/"}, Post: p.post,
 		Next: func(try int, _ error) (time.Duration, bool) { return time.Second, try >= 3 },
 		Now:  p.now, Log: log,
 	})
@@ -150,7 +158,7 @@ func (p *plant) letGo() { close(p.gate) }
 func (p *plant) submit(ctx context.Context, lines []*task.Submit) []error {
 	writes := make([]persistence.Write, len(lines))
 	for i, m := range lines {
-		if m.Model == "" {
+		if m.Model = m.Spec.ModelOr(""); m.Model == "" {
 			m.Model = task.AnyModel
 		}
 		if err := m.Validate(); err != nil {

@@ -31,6 +31,7 @@ const (
 	StateReused    = "reused"
 	StateCorrected = "corrected"
 	StateSkipped   = "skipped"
+	StatePredicted = "predicted"
 )
 
 // RowStates are the states of a row, in the order of precedence.
@@ -78,7 +79,8 @@ type Row struct {
 
 // RowCell is the outcome of one question about one row.
 type RowCell struct {
-	State   string   `json:"state" enum:"failed,pending,warning,answered,reused,corrected,skipped"`
+	State   string   `json:"state" enum:"failed,pending,warning,answered,reused,corrected,skipped,predicted"`
+	By      string   `json:"by,omitempty" required:"false" doc:"With an accuracy: model, classifier, first_model or person."`
 	Values  []string `json:"values,omitempty" required:"false" doc:"One for each column of the question, if there is an answer."`
 	Text    string   `json:"text,omitempty" required:"false" doc:"The answer as JSON, if the question has columns or a schema."`
 	Error   string   `json:"error,omitempty" required:"false"`
@@ -235,6 +237,9 @@ func (p *pager) rowOf(r *plannedRow, answers []columns.Answer) Row {
 			c.Text = a.Text
 		}
 		c.State, c.Error = cellState(a), a.Failure
+		if p.q.Asks[i].Accuracy > 0 || a.Predicted {
+			c.By = a.Author()
+		}
 		if at := slices.Index(RowStates, c.State); at >= 0 {
 			worst = min(worst, at)
 		}
@@ -256,6 +261,8 @@ func cellState(a columns.Answer) string {
 		return StateCorrected
 	case a.Warning != "":
 		return StateWarning
+	case a.Predicted:
+		return StatePredicted
 	case a.Reused:
 		return StateReused
 	}

@@ -91,6 +91,11 @@ type State struct {
 	PauseReason string `json:"pause_reason,omitempty"` // if the batch has paused itself
 	Probed      bool   `json:"probed,omitempty"`       // It has done so, and does not do it again.
 
+	Round      *Round     `json:"round,omitempty"`       // the newest one of a job
+	RoundStart uint64     `json:"round_start,omitempty"` // its first line
+	Rounds     LineCounts `json:"rounds,omitzero"`       // of the rounds that have ended
+	Auxiliary  LineCounts `json:"auxiliary,omitzero"`    // of Rounds, that answer no cell
+
 	Progress
 	Rest  Rest   `json:"rest,omitzero"`
 	Hooks []Hook `json:"hooks,omitempty"`
@@ -121,6 +126,7 @@ type Fact struct {
 
 	Failure *task.Failure `json:"failure,omitempty"` // HookLost, HookGaveUp
 	Reason  string        `json:"reason,omitempty"`  // Paused, by the batch itself
+	Round   *Round        `json:"round,omitempty"`   // RoundBegan, with Header and Total
 
 	// Expander comes with a Prioritized that changes no priority. Earlier versions would refuse a
 	// journal with a new event, but they ignore a new field.
@@ -150,7 +156,12 @@ func (s State) Apply(f Fact) (State, error) {
 		}
 		s.Header = f.Header
 	case Accepted:
-		s.Total, s.Model, s.InProgressAt = f.Total, f.Model, f.At
+		s.Total, s.Model, s.InProgressAt = f.Total, f.Model, cmp.Or(s.InProgressAt, f.At)
+	case RoundBegan, RoundEnded:
+		if err := s.applyRound(f); err != nil {
+			return was, err
+		}
+		s.InProgressAt = cmp.Or(s.InProgressAt, f.At)
 	case Rejected:
 		s.Errors = f.Errors
 	case Progressed:

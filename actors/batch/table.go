@@ -38,6 +38,10 @@ type Table struct {
 	Confidence bool `json:"confidence,omitempty" required:"false" doc:"Add a column NAME_confidence for each column with choices."`
 
 	Evaluate *KnownAnswers `json:"evaluate,omitempty" required:"false" doc:"Ask about the rows with known answers, to score the job."`
+
+	Accuracy       float64 `json:"accuracy,omitempty" required:"false" doc:"Ask less: this share of the cells agrees with the model."`
+	FirstModel     string  `json:"first_model,omitempty" required:"false" doc:"With accuracy: a cheaper model instead of a classifier."`
+	EmbeddingModel string  `json:"embedding_model,omitempty" required:"false" doc:"Default: the embedding model that is served."`
 }
 
 // Question is asked about each row. Its answer fills one column, or those of Columns or Schema.
@@ -57,6 +61,10 @@ type Question struct {
 	Format json.RawMessage `json:"response_format,omitempty" required:"false" doc:"As in a task. The whole answer fills column."`
 
 	Collection string `json:"collection,omitempty" required:"false" doc:"Answer from the documents of this collection, with sources."`
+
+	Accuracy       float64 `json:"accuracy,omitempty" required:"false" doc:"Instead of that of the table. From 0.5 to below 1."`
+	FirstModel     string  `json:"first_model,omitempty" required:"false" doc:"Instead of that of the table."`
+	EmbeddingModel string  `json:"embedding_model,omitempty" required:"false" doc:"Instead of that of the table."`
 }
 
 // Limits of a Table.
@@ -75,7 +83,10 @@ func (t *Table) text() string {
 
 // needsJob reports whether the table has a field that only jobs know.
 func (t *Table) needsJob() bool {
-	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || t.NeedsFlows() || slices.ContainsFunc(t.Questions, func(q Question) bool {
+	if t.NeedsFlows() || t.HasRounds() {
+		return true
+	}
+	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || slices.ContainsFunc(t.Questions, func(q Question) bool {
 		return q.When != "" || q.Model != "" || q.System != "" || len(q.Steps) > 0 || !q.Empty() || q.Format != nil || q.Collection != ""
 	})
 }
@@ -181,6 +192,9 @@ func (t *Table) questions() (*columns.Questions, error) {
 	if t.Confidence && !slices.ContainsFunc(q.Asks, func(a columns.Ask) bool { return len(a.Confidence) > 0 }) {
 		return nil, bad("table.confidence", "needs a column with choices, or a boolean").WithRemedy("add one, like 'topic: billing|other'")
 	}
+	if err := t.setAccuracy(q); err != nil {
+		return nil, err
+	}
 	if err := q.Parse(); err != nil {
 		return q, err
 	}
@@ -220,7 +234,9 @@ func (o *Options) checkQuestions(ctx context.Context, h *Header) error {
 	}
 	rules := o.Rules(ctx)
 	for ask := 0; ask < len(q.Asks) && err == nil; ask++ {
-		err = rules(q.Spec(ask, "x"))
+		if !q.Asks[ask].Computed {
+			err = rules(q.Spec(ask, "x"))
+		}
 	}
 	return err
 }
@@ -240,6 +256,11 @@ func (b *Batches) checkTable(ctx context.Context, id string, h *Header) error {
 	if err := b.o.checkQuestions(ctx, h); err != nil {
 		return err
 	}
+	if h.Table.HasRounds() && job.Run == 1 { // Later runs may need neither of these models.
+		if job.EmbeddingModel, err = b.o.checkHelpers(ctx, h.Table, q); err != nil {
+			return err
+		}
+	}
 	read := h.options(q)
 	read.DetectMax, read.Wanted = previewDetect, q.Wanted()
 	t, err := b.o.bind(ctx, h.InputFile, read, q, purpose{}, checkRows)
@@ -250,6 +271,9 @@ func (b *Batches) checkTable(ctx context.Context, id string, h *Header) error {
 		return err
 	}
 	defer t.Close()
+	if err := h.Table.checkDependent(q, t.graph); err != nil {
+		return err
+	}
 	if h.Job == nil && t.graph.AnyDependent() {
 		h.Job = job
 		if err := b.o.checkQuestions(ctx, h); err != nil {

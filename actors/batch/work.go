@@ -99,7 +99,11 @@ func (d *worker) work(ctx context.Context, s State) error {
 		case now.Phase != InProgress || !now.busy():
 			return nil
 		case done && now.Ended() == now.Total:
-			_, err := d.report(ctx, Fact{Event: Drained}, nil)
+			end := Drained
+			if now.inRound() {
+				end = RoundEnded
+			}
+			_, err := d.report(ctx, Fact{Event: end}, nil)
 			return err
 		case more:
 			look = 0

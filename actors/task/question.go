@@ -57,6 +57,9 @@ func (s *Spec) validateQuestion() error {
 	case s.Report != nil || s.DataURL != "":
 		return InvalidField("collection", "cannot be combined with report or data_url").
 			WithRemedy("use a loop step with the tools search and sql")
+	case len(s.Steps) == 0 && (s.Checks != nil || len(s.Confidence) > 0): // The flow writes the last answer.
+		return InvalidField("collection", "cannot be combined with checks or confidence").
+			WithRemedy("remove them, or ask a second question about the answer")
 	}
 	return nil
 }

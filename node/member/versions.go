@@ -27,7 +27,8 @@ const (
 	LevelJobs         = 17 // table jobs: the answer cache, dependent questions, recipes
 	LevelFlows        = 18 // subtasks: reports, parallel maps and loops
 	LevelCollections  = 19 // collections of documents
-	LevelCurrent      = LevelCollections
+	LevelRounds       = 20 // table jobs that ask in rounds, such as those with an accuracy
+	LevelCurrent      = LevelRounds
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

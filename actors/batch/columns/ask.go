@@ -44,6 +44,12 @@ type Ask struct {
 	Format json.RawMessage // response_format of an answer that fills one column as it is
 
 	Collection string // whose documents answer the question; "": none
+
+	Accuracy       float64 // share of the cells that must agree with the model; 0: it answers all
+	FirstModel     string  // with Accuracy; "": a classifier predicts the other cells
+	EmbeddingModel string  // of that classifier; "": that of the job
+
+	Computed bool // A procedure fills the columns, and the model never gets the question.
 }
 
 // Example is a question with the answer that a person wrote.

@@ -200,6 +200,9 @@ type Answer struct {
 	Skipped    bool // Nothing was asked, because the condition is false or the cells are empty.
 	Reused     bool // Text is from the cache, or from an equal question.
 	Corrected  bool // A person wrote Text.
+	Predicted  bool // Text is not from the model of the question.
+
+	By string // who gave a predicted Text; see Author
 }
 
 // AnswerOf returns the Answer of a completed task. A text that is cut off or empty is a failure,
@@ -314,6 +317,8 @@ func (q *Questions) addedWith(columns []string, notes Notes) []tablefile.Added {
 	for i := range q.Asks {
 		if a := &q.Asks[i]; a.Collection != "" {
 			add(a.Columns[0].Name + sourcesSuffix)
+		} else if a.Accuracy > 0 {
+			add(a.Columns[0].Name + bySuffix)
 		}
 	}
 	if notes.Errors {
@@ -339,6 +344,8 @@ func (w *Writer) WriteWithNotes(row tablefile.Row, answers []Answer, notes RowNo
 	for i := range w.q.Asks {
 		if w.q.Asks[i].Collection != "" {
 			values = append(values, answers[i].Sources)
+		} else if w.q.Asks[i].Accuracy > 0 {
+			values = append(values, answers[i].Author())
 		}
 	}
 	if w.notes.Errors {

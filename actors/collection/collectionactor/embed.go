@@ -14,10 +14,7 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
-const (
-	dimensionsMax = 8192
-	inputMin      = 100 // bytes; a text that the model refuses is cut until it has this size
-)
+const inputMin = 100 // bytes; a text that the model refuses is cut until it has this size
 
 // Tasks is what collections need for embeddings. Ids are local to the tenant of ctx.
 type Tasks interface {
@@ -99,23 +96,10 @@ func (s *Store) run(ctx context.Context, e embedding, texts []string) (*task.Rec
 
 // vectorsOf reads the response to a request for the embeddings of count texts.
 func vectorsOf(body []byte, count int) ([][]byte, error) {
-	var response struct {
-		Data []struct {
-			Index     int       `json:"index"`
-			Embedding []float32 `json:"embedding"`
-		} `json:"data"`
-	}
-	all := make([][]byte, count)
-	if json.Unmarshal(body, &response) == nil {
-		for _, d := range response.Data {
-			if d.Index >= 0 && d.Index < count && len(d.Embedding) > 0 && len(d.Embedding) <= dimensionsMax {
-				all[d.Index] = index.Quantize(d.Embedding)
-			}
-		}
-	}
-	if slices.ContainsFunc(all, func(v []byte) bool { return v == nil }) {
+	all := index.ReadVectors(body, count)
+	if all == nil {
 		return nil, fault.New(fault.Unavailable, "collection.embed", "",
-			"the engine did not return a vector of 1 to %d numbers for each text", dimensionsMax)
+			"the engine did not return a vector of 1 to %d numbers for each text", index.DimensionsMax)
 	}
 	return all, nil
 }

@@ -1,6 +1,55 @@
 package index
 
-import "math"
+import (
+	"encoding/binary"
+	"encoding/json"
+	"math"
+	"slices"
+)
+
+// DimensionsMax bounds the length of a vector.
+const DimensionsMax = 8192
+
+// ReadVectors returns the quantized vectors in the response to a request for the embeddings of
+// count texts. It returns nil unless each text has one.
+func ReadVectors(body []byte, count int) [][]byte {
+	var response struct {
+		Data []struct {
+			Index     int       `json:"index"`
+			Embedding embedding `json:"embedding"`
+		} `json:"data"`
+	}
+	if json.Unmarshal(body, &response) != nil {
+		return nil
+	}
+	all := make([][]byte, count)
+	for _, d := range response.Data {
+		if d.Index >= 0 && d.Index < count && len(d.Embedding) > 0 && len(d.Embedding) <= DimensionsMax {
+			all[d.Index] = Quantize(d.Embedding)
+		}
+	}
+	if slices.ContainsFunc(all, func(v []byte) bool { return v == nil }) {
+		return nil
+	}
+	return all
+}
+
+// embedding is a list of numbers in JSON, or a text with their little-endian bytes in base64.
+type embedding []float32
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (e *embedding) UnmarshalJSON(text []byte) error {
+	if text[0] != '"' {
+		return json.Unmarshal(text, (*[]float32)(e))
+	}
+	var packed []byte
+	if err := json.Unmarshal(text, &packed); err != nil {
+		return err
+	}
+	*e = make([]float32, len(packed)/4)
+	_, err := binary.Decode(packed, binary.LittleEndian, []float32(*e))
+	return err
+}
 
 // Quantize converts an embedding to one signed byte for each dimension. It keeps the direction,
 // which is all that the cosine needs.

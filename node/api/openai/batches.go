@@ -178,7 +178,8 @@ type batchUsage struct {
 
 func batchOf(id string, s batch.State) batchObject {
 	h := s.Header
-	o := batchObject{ID: id, Object: "batch", Endpoint: h.Endpoint, Model: some(s.Model), InputFileID: tenant.Bare(h.Input()), Window: h.Window, Status: s.Phase.Status(),
+	o := batchObject{ID: id, Object: "batch", Endpoint: h.Endpoint, Model: some(s.Model), InputFileID: tenant.Bare(h.Input()),
+		Window: h.Window, Status: s.Status(),
 		CreatedAt: s.CreatedAt.Unix(), InProgressAt: unix(s.InProgressAt), ExpiresAt: unix(s.ExpiresAt), Metadata: h.Metadata,
 		CancellingAt: unix(s.CancelledAt), Paused: s.Paused, Priority: s.Priority, MixedModels: h.MixedModels, CallbackURL: h.CallbackURL, RetryOf: tenant.Bare(h.RetryOf), Table: h.Table}
 	o.TableNotes, o.Job, o.PauseReason = h.TableNotes, jobOf(&s), s.PauseReason

@@ -29,6 +29,9 @@ type jobObject struct {
 	Plan     *batch.PlanCounts `json:"plan,omitempty" required:"false" doc:"Missing until the table has been read."`
 	Supplied uint64            `json:"supplied" doc:"Completed lines that needed no engine once their inputs were known."`
 	Cut      uint64            `json:"incomplete" doc:"Completed lines whose answer is cut off or empty. Their cells have failed."`
+
+	Round    *batch.RoundProgress `json:"round,omitempty" required:"false" doc:"What the job works on before it has a plan."`
+	Cascades []batch.Cascade      `json:"cascades,omitempty" required:"false" doc:"A report for each question with an accuracy."`
 }
 
 func jobOf(s *batch.State) *jobObject {
@@ -36,9 +39,9 @@ func jobOf(s *batch.State) *jobObject {
 	if job == nil {
 		return nil
 	}
-	o := &jobObject{ID: job.ID, Run: job.Run, Supplied: s.Supplied, Cut: s.Incomplete}
+	o := &jobObject{ID: job.ID, Run: job.Run, Supplied: s.Supplied, Cut: s.Incomplete, Round: s.RoundProgress()}
 	if job.Plan != nil {
-		o.Plan = &job.Plan.PlanCounts
+		o.Plan, o.Cascades = &job.Plan.PlanCounts, job.Plan.Cascades
 	}
 	return o
 }
