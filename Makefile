@@ -54,6 +54,14 @@ MODEL ?= HuggingFaceTB/SmolLM2-1.7B-Instruct
 quality: build ## right answers, memory and time of a real MODEL (SmolLM2-1.7B), which is downloaded; the smallest models are in make test
 	@AUTOGLM_QUALITY=$(MODEL) go test -count=1 -v -timeout 60m -run 'TestQuality' ./cmd/autoglm
 
+.PHONY: turns quality-turns
+turns: bin/autoglm ## three mock models on demand: 3,000 interleaved tasks against the best order, with kill -9 and interactive requests
+	@python3 -B tools/measure/turns.py bin/autoglm $(ROUNDS)
+
+MODELS ?= $(foreach size,135M 360M 1.7B,HuggingFaceTB/SmolLM2-$(size)-Instruct)
+quality-turns: build ## a recipe with three real MODELS on demand, in memory for only the largest: resident memory and loads
+	@python3 -B tools/measure/turns_real.py bin/autoglm $(MODELS)
+
 SALES ?= ../shared/data/chinook-sales.csv
 .PHONY: quality-report
 quality-report: build ## a report on SALES (chinook-sales.csv) with a real MODEL; a script recomputes each of its numbers

@@ -24,11 +24,11 @@ type running struct {
 // AddEngine lets an engine take work. Its name must be one that no other has.
 func (s *System) AddEngine(e Engine) error {
 	st := engine.NewStatus(e.Name(), e.Endpoints, engine.Known(e.Engine), e.Named, engine.Aliases(e.Engine)...)
-	st.Describe(e.Identity, e.Price)
+	st.Describe(e.Identity, e.Price, e.Suspended)
 	idle := make(chan struct{})
 	w, err := engine.NewWorker(engine.WorkerOptions{
 		Engine: e.Engine, Concurrency: e.Concurrency, Prefetch: e.Prefetch, Spare: e.Spare, Price: e.Price, Knee: e.Knee, Idle: idle,
-		Identity:   e.Identity,
+		Identity: e.Identity, Suspended: e.Suspended,
 		Dispatcher: s.dispatcher, Router: s.Router, Board: s.board, Elsewhere: s.elsewhere, Run: s.opt.Runner, Status: st, Meter: s.opt.Meter, Tracer: s.opt.Tracer, Log: s.opt.Log, Now: s.opt.Now,
 		Charge: s.Quota.Charge,
 	})

@@ -43,6 +43,7 @@ type Engine struct {
 	Price       engine.Price    // of its tokens
 	Identity    engine.Identity // of its model; without one, its answers are not reused
 	Spare       int             // of Concurrency: what a tenant leaves to others, however many calls it has under way
+	Suspended   bool            // It takes no tasks before ResumeEngines.
 }
 
 // Options configure a System. Node, Store, Runner and Meter are needed.

@@ -9,6 +9,7 @@ import (
 func (n *Node) openCollections(id string) {
 	n.collections = collectionactor.New(collectionactor.Options{
 		Router: n.sys.Router, Tasks: n.svc, Admit: n.admitBytes, Node: id, Dir: n.dataPath(bulkDir), Now: n.now, Log: n.log,
-		Gate: func() error { return member.VersionGate(n.svc.members(), member.LevelCollections, "a collection") },
+		Gate:     func() error { return member.VersionGate(n.svc.members(), member.LevelCollections, "a collection") },
+		OnDemand: n.svc.onDemand,
 	})
 }

@@ -26,6 +26,7 @@ func childMain() {
 	path := flag.String("path", "", "")
 	name := flag.String("name", "", "")
 	flag.Parse()
+	stage := enterStage(*name)
 	b, err := os.ReadFile(*path)
 	if err != nil || string(b) == "broken" {
 		fmt.Fprintln(os.Stderr, "this is no model")
@@ -38,6 +39,7 @@ func childMain() {
 			fmt.Fprintln(os.Stderr, "it was too much for me")
 			os.Exit(7)
 		}
+		stage.answer(string(q))
 		fmt.Fprintf(w, `{"model":%q,"choices":[{"message":{"content":%q},"finish_reason":"stop"}]}`, *name, b)
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:"+*port)

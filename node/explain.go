@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
 	"github.com/open-autoglm/autoglm/actors/quota"
@@ -13,6 +14,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -105,12 +107,20 @@ func (s *service) engineNodes(ctx context.Context) (nodes []explain.Node) {
 				e.Reason = "the operator sees why"
 			}
 			n.Engines = append(n.Engines, explain.Engine{Name: e.Name, Models: e.Models, Endpoints: e.Endpoints, Named: e.Named, Aliases: e.Aliases, Healthy: e.Healthy, Reason: e.Reason,
-				Limit: e.Limit, InFlight: e.InFlight, Paused: e.Paused, Refuses: e.Refuses})
+				Limit: e.Limit, InFlight: e.InFlight, Paused: e.Paused, Refuses: e.Refuses, Unloaded: unloadedOf(e.OnDemand)})
 		}
 		nodes = append(nodes, n)
 	}
 	slices.SortFunc(nodes, func(a, b explain.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return nodes
+}
+
+// unloadedOf returns nil for an engine that takes tasks now.
+func unloadedOf(d *wire.OnDemand) *explain.Unloaded {
+	if d == nil || d.State == "loaded" {
+		return nil
+	}
+	return &explain.Unloaded{Text: d.Text, Wait: time.Duration(d.Wait * float64(time.Second))}
 }
 
 // ahead counts what is before a task in its queue, in all shards: engines take from each of them. Of other tenants' tasks only the

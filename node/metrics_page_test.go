@@ -146,6 +146,7 @@ func TestMetricsPage(t *testing.T) {
 	capped := quota.Terms{Tenant: "acme", Hard: quota.Limits{TokensPerDay: 1}}
 	require.NoError(t, quotaactor.New(n.sys.Router).Set(t.Context(), capped))
 	require.Eventually(t, func() bool { return len(n.sys.Quota.All()) > 0 }, time.Minute, 10*time.Millisecond)
+	n.meter.OnDemand("large")
 	later := time.Now().Add(time.Hour)
 	require.NoError(t, n.svc.Submit(t.Context(), []*task.Spec{{ID: "waits", Prompt: "p", NotBefore: &later}})[0].Err)
 	n.front.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://127.0.0.1/healthz", nil))

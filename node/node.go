@@ -174,12 +174,14 @@ func New(cfg Config, log *slog.Logger, opts ...Option) (*Node, error) {
 		}
 		n.settingsSource = s
 	}
-	n.table = engines.New(engines.Options{Config: &n.cfg, Settings: n.settings, Shipped: n.shipped, Now: n.now, Log: log, Changed: func() error {
+	changed := func() error {
 		if n.member == nil {
 			return nil
 		}
 		return n.member.TellEngines()
-	}})
+	}
+	n.table = engines.New(engines.Options{Config: &n.cfg, Settings: n.settings, Shipped: n.shipped, Now: n.now, Log: log,
+		Changed: changed, Older: n.withoutOnDemand})
 	return n, nil
 }
 
@@ -310,7 +312,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if n.sys, err = actors.New(opt); err != nil {
 		return err
 	}
-	n.table.Start(n.sys)
+	n.table.Start(n.sys, n.meter)
 	n.stops = append(n.stops, n.sys.Stop, n.janitor.Stop, n.calls.Stop)
 	n.openFiles()
 	n.openTasks()
@@ -349,6 +351,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if n.member != nil {
 		n.showCluster()
 	}
+	n.table.Rotate()
 	for _, s := range n.services {
 		s.Start()
 	}
@@ -517,6 +520,19 @@ func (n *Node) WaitEngines(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// withoutOnDemand returns the living nodes whose version has no on-demand engines.
+func (n *Node) withoutOnDemand() (names []string) {
+	if n.member == nil {
+		return nil
+	}
+	for _, m := range n.member.Known() {
+		if m.Alive && m.Knows < member.LevelOnDemand {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // Stop ends the node in order and loses nothing: no new requests, what runs may end

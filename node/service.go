@@ -173,6 +173,18 @@ func (s *service) enginesOf(ctx context.Context, nodes []cluster.Peer) (v taskse
 	return v
 }
 
+// onDemand reports whether a healthy engine of the cluster loads a model on demand.
+func (s *service) onDemand(ctx context.Context, model string) bool {
+	for _, t := range s.ask(ctx, s.sys.Router.Alive()) {
+		for _, e := range t.Engines {
+			if e.OnDemand != nil && e.Healthy && slices.Contains(e.Models, model) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // servesWithin is how long an engine waits for what other nodes say of theirs.
 const servesWithin = 3 * time.Second
 
@@ -201,6 +213,7 @@ func (n *Node) showCluster() {
 	n.sys.Router.HandleNode(opFacts, s.serveFacts)
 	n.sys.Router.HandleNode(opHistory, s.serveHistory)
 	n.sys.Router.HandleNode(engines.Op, n.table.Serve)
+	n.sys.Router.HandleNode(engines.OpBacklog, n.table.ServeBacklog)
 	s.asks.Store(true)
 	n.member.Answer(&s.overview, func(ctx context.Context) {
 		s.caught.Wait(ctx, &s.overview, s.id, func() bool { return s.store.Space().Refusing }, n.log)

@@ -40,6 +40,9 @@ func (w *Worker) spend(x *task.Work, used int) {
 
 // offer tells the dispatcher how many works may come. What was granted before a limit fell waits here.
 func (w *Worker) offer(c actor.Context, free int) {
+	if w.standby.suspended {
+		return
+	}
 	now := w.Now()
 	if w.leave.asked || w.models == nil || w.suspect || w.unacked >= unackedMax || w.limit.PausedUntil().After(now) || w.stock.unmade >= heldStop*w.unmadeMax() {
 		return

@@ -66,6 +66,10 @@ func well(ctx context.Context, e Engine) error {
 
 // askModels finds out whether the engine is well and what it serves.
 func (w *Worker) askModels(c actor.Context) {
+	if w.standby.asleep() {
+		w.asked = w.Now()
+		return
+	}
 	if w.probing {
 		return
 	}

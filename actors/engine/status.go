@@ -34,6 +34,7 @@ type EngineState struct {
 
 	Identity Identity
 	Price    Price
+	OnDemand bool // Its model is loaded only for its turns. It is Healthy while it is not loaded.
 }
 
 // Status carries an EngineState from its inference actor to readers.
@@ -65,6 +66,6 @@ func (s *Status) set(f func(*EngineState)) {
 }
 
 // Describe adds what never changes about the engine.
-func (s *Status) Describe(id Identity, price Price) {
-	s.set(func(e *EngineState) { e.Identity, e.Price = id, price })
+func (s *Status) Describe(id Identity, price Price, onDemand bool) {
+	s.set(func(e *EngineState) { e.Identity, e.Price, e.OnDemand = id, price, onDemand })
 }

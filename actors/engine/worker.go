@@ -36,6 +36,7 @@ type WorkerOptions struct {
 	Identity    Identity        // of its model
 	Spare       int             // slots that a tenant leaves to others, however many works it has; less than Concurrency
 	Idle        chan<- struct{} // closed once it is to Retire and nothing of it is under way; nil: nobody asks it to
+	Suspended   bool            // It begins as after Suspend.
 	Dispatcher  *actor.PID
 	Router      *cluster.Router
 	Board       *hedge.Board                           // hears what runs; nil: nobody asks
@@ -59,6 +60,7 @@ type Worker struct {
 	knee     Knee
 	born     *WorkerOptions // what its next life begins with
 	leave    *leave         // the same in all its lives
+	standby  *standby       // the same in all its lives
 	breaker  Breaker
 	progress progressMonitor
 	trials   int  // of inFlight: those that the breaker waits for
@@ -132,9 +134,10 @@ func NewWorker(o WorkerOptions) (*actor.Props, error) {
 	if o.Meter != nil {
 		o.Meter.Engine(o.Engine.Name())
 	}
-	leave := &leave{idle: o.Idle}
+	leave, standby := &leave{idle: o.Idle}, &standby{suspended: o.Suspended}
 	return actor.PropsFromProducer(supervise.Guard(func() actor.Actor {
 		w := &Worker{WorkerOptions: o, born: &o, leave: leave, stock: newStock(placesOf(o.Concurrency, o.Run.dataMax())), spent: map[dispatch.Whose]dispatch.Spent{}}
+		w.standby = standby
 		w.bound()
 		w.ctx, w.cancel = context.WithCancel(context.Background())
 		return w
@@ -162,7 +165,7 @@ func (w *Worker) Receive(c actor.Context) {
 			w.began(m)
 		}
 		w.stock.add(m.Works, w.Now())
-		if w.models == nil { // it was on its way when the engine went down
+		if w.models == nil && !w.standby.asleep() { // it was on its way when the engine went down
 			w.down(c, w.Status.Get().Reason)
 		} else if w.limit.PausedUntil().After(w.Now()) { // or while it asked for a pause
 			w.giveBack("engine " + w.Engine.Name() + " asked for a pause")
@@ -188,8 +191,16 @@ func (w *Worker) Receive(c actor.Context) {
 		if m.of != w {
 			return
 		}
-		w.probing = false
-		w.learned(c, m)
+		if w.probing = false; !w.standby.asleep() {
+			w.learned(c, m)
+		}
+	case Suspend:
+		w.suspend(c, m)
+	case Hurry:
+		w.standby.hurried = true
+	case Resume:
+		*w.standby = standby{}
+		w.askModels(c)
 	case Resize:
 		w.born.Concurrency, w.born.Spare = m.Concurrency, m.Spare
 		w.Concurrency, w.Spare = m.Concurrency, m.Spare
@@ -276,6 +287,9 @@ func (w *Worker) pump(c actor.Context) {
 	now := w.Now()
 	if w.leave.asked {
 		w.retire()
+	}
+	if w.standby.suspended {
+		w.drain()
 	}
 	w.dropStale(now)
 	w.shed(now)

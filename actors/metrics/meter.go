@@ -35,6 +35,9 @@ type Meter struct {
 	InFlight    *prometheus.GaugeVec     // engine
 	Limit       *prometheus.GaugeVec     // engine
 	Opened      *prometheus.CounterVec   // engine
+	Loads       *prometheus.CounterVec   // engine, outcome: loaded, failed, cancelled
+	LoadTime    *prometheus.HistogramVec // engine, seconds
+	Loaded      *prometheus.GaugeVec     // engine
 	Phase       *prometheus.HistogramVec // phase, seconds
 	Commit      prometheus.Histogram     // seconds of one group append
 	CommitGroup prometheus.Histogram     // writes of one group append
@@ -96,6 +99,13 @@ func New(r prometheus.Registerer) *Meter {
 		History:     newHistory(time.Now),
 	}
 	r.MustRegister(m.Attempts, m.Finished, m.Callbacks, m.Tokens, m.Cost, m.Truncated, m.BatchSize, m.Batches, m.InFlight, m.Limit, m.Opened, m.Phase, m.Commit, m.CommitGroup, m.Actors, m.Entity, m.Failures, m.Held, m.Hedges, m.Late, m.BulkLines, m.BulkEnded, m.SinkFailed, m.Deleted, m.Newer)
+	m.Loads = counter("engine_loads_total",
+		"Loads of on-demand engines, by outcome: loaded, failed, or cancelled for more urgent work.", "engine", "outcome")
+	m.LoadTime = prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "autoglm_engine_load_duration_seconds",
+		Help: "Time until the processes of an on-demand engine were ready.", Buckets: prometheus.ExponentialBuckets(0.25, 2, 13)},
+		[]string{"engine"})
+	m.Loaded = gauge("engine_loaded", "1 while the model of an on-demand engine is loaded, otherwise 0.", "engine")
+	r.MustRegister(m.Loads, m.LoadTime, m.Loaded)
 	m.Kinds = newKinds()
 	r.MustRegister(m.Kinds.collectors()...)
 	m.begin()
@@ -126,6 +136,15 @@ func (m *Meter) begin() {
 	for _, phase := range []string{PhaseQueue, PhaseRun, PhaseFetch, PhaseTotal, PhaseCallback} {
 		m.Phase.WithLabelValues(phase)
 	}
+}
+
+// OnDemand exports the metrics of an on-demand engine with the value 0.
+func (m *Meter) OnDemand(name string) {
+	for _, outcome := range []string{"loaded", "failed", "cancelled"} {
+		m.Loads.WithLabelValues(name, outcome)
+	}
+	m.LoadTime.WithLabelValues(name)
+	m.Loaded.WithLabelValues(name).Set(0)
 }
 
 // Engine exports the counters of an engine with the value 0.

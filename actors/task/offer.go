@@ -110,6 +110,9 @@ func (r *Record) Queue(id string) string {
 // that came up to so much earlier.
 const horizon = 24 * time.Hour
 
+// DeadlineAt returns the earliest deadline that a task at this place or behind it can have.
+func DeadlineAt(place time.Time) time.Time { return place.Add(horizon) }
+
 // Place is where the task stands in its queue: by the time it came or may go, and before that for a deadline that is near.
 func (r *Record) Place() time.Time {
 	at := r.NotBefore

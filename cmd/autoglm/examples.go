@@ -211,6 +211,7 @@ autoglm model list`,
 	"model load": `
 autoglm model load sentence-transformers/all-MiniLM-L6-v2
 autoglm model load glm-9b --path /models/glm-9b.gguf --slots 8 --max-tokens 512 --param top_k=20
+autoglm model load HuggingFaceTB/SmolLM2-1.7B-Instruct --on-demand
 autoglm model load vllm --url http://gpu:8000/v1 --alias fast --node all
 autoglm model load zai-org/GLM-4.7-Flash --preset vllm --gpu 0,1 --arg=--gpu-memory-utilization=0.8`,
 	"model promote": `

@@ -113,6 +113,9 @@ func engineNote(e wire.EngineEntry) string {
 	} else if c != nil && c.State == "failed" && (e.State == "failed" || time.Since(c.Ended) < modelOld) {
 		all = append(all, c.What+" failed "+cli.Ago(c.Ended)+" ago: "+c.Error)
 	}
+	if len(e.Engines) > 0 && e.Engines[0].OnDemand != nil {
+		all = append(all, cmp.Or(strings.TrimSuffix(waitNote(e.Engines[0].OnDemand), "."), "on demand"))
+	}
 	if e.Canary != nil {
 		all = append(all, canaryNote(e))
 	}
@@ -187,6 +190,8 @@ func (m *modelFlags) addSpec(cmd *cobra.Command) {
 		"model `name` that tasks use (default: its name on the hub; NAME for a file; for a URL, the names that the engine reports)")
 	f.StringSliceVar(&m.spec.Aliases, "alias", nil, "additional `name` for its first model; repeatable")
 	addEngineFlags(cmd)
+	f.BoolVar(&m.spec.OnDemand, "on-demand", false, "load the model only while it has tasks, in turn with other such engines")
+	f.StringVar(&m.spec.Memory, "memory", "", "`bytes` of model.on_demand_memory that an on-demand command needs, like 8GiB (default: all)")
 	f.IntVar(&m.spec.Workers, "workers", 0, "number of processes (default: model.workers, or as the node plans)")
 	f.IntVar(&m.spec.Slots, "slots", 0, "parallel requests for each process (default: model.slots, or as the node plans)")
 	f.IntVar(&m.spec.Ctx, "ctx", 0, "context size in `tokens`, for prompt and answer (default: model.ctx, or as the node plans)")
@@ -273,6 +278,9 @@ func outcome(e wire.EngineEntry, what string) string {
 		return fmt.Sprintf("version %d is a canary with up to %d %% of the work: check it with autoglm model list, then use autoglm model promote %s, or rollback", e.Canary.Version, e.Canary.Percent, e.Name)
 	}
 	text := fmt.Sprintf("%s, version %d, serves %s", e.State, e.Version, strings.Join(e.Models, ", "))
+	if e.Spec.OnDemand {
+		text += "; is loaded when it has tasks"
+	}
 	if what == "load" && e.Default != nil {
 		if *e.Default {
 			text += "; also takes tasks without a model"

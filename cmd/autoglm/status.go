@@ -172,6 +172,12 @@ func writeStatus(w io.Writer, st *wire.Status) error {
 	var whole []string // reasons that are longer than their cell: the cause comes last
 	for _, e := range st.Engines {
 		health := "ok"
+		if d := e.OnDemand; d != nil && d.State != "loaded" {
+			health = d.State
+			if note := waitNote(d); note != "" && len(e.Models) > 0 && !slices.Contains(whole, e.Models[0]+": "+note) {
+				whole = append(whole, e.Models[0]+": "+note)
+			}
+		}
 		if !e.Healthy {
 			health = "down: "
 			switch {
@@ -192,4 +198,17 @@ func writeStatus(w io.Writer, st *wire.Status) error {
 	}
 	_, err := fmt.Fprintf(w, "\n%s\n", strings.Join(whole, "\n"))
 	return err
+}
+
+// waitNote says what waits for an on-demand engine that is not loaded. It is empty if nothing does.
+func waitNote(d *wire.OnDemand) string {
+	switch {
+	case d.State == "loaded", d.Waiting == 0 && d.Wait == 0 && len(d.Behind) == 0:
+		return ""
+	case d.Waiting == 0: // A tenant does not see the number.
+		return d.Text
+	case d.Waiting == 1:
+		return "1 task waits for this model. " + d.Text
+	}
+	return fmt.Sprintf("%d tasks wait for this model. %s", d.Waiting, d.Text)
 }

@@ -36,15 +36,21 @@ func (s *Server) status(ctx context.Context, in *OfTenant) (*statusOutput, error
 
 // modelsOf is what tenants see of engines: the names of models, and whether an engine serves each of them.
 func modelsOf(engines []EngineStatus) []EngineStatus {
-	healthy := map[string]bool{}
+	healthy, permanent, onDemand := map[string]bool{}, map[string]bool{}, map[string]*wire.OnDemand{}
 	for _, e := range engines {
 		for _, m := range e.Models {
 			healthy[m] = healthy[m] || e.Healthy
+			switch d := e.OnDemand; {
+			case d == nil:
+				permanent[m], onDemand[m] = true, nil
+			case !permanent[m] && (onDemand[m] == nil || d.State == "loaded"): // The counts include other tenants.
+				onDemand[m] = &wire.OnDemand{State: d.State, Text: d.Text, Wait: d.Wait, Behind: d.Behind}
+			}
 		}
 	}
 	out := make([]EngineStatus, 0, len(healthy))
 	for _, m := range slices.Sorted(maps.Keys(healthy)) {
-		out = append(out, EngineStatus{Name: m, Models: []string{m}, Healthy: healthy[m]})
+		out = append(out, EngineStatus{Name: m, Models: []string{m}, Healthy: healthy[m], OnDemand: onDemand[m]})
 	}
 	return out
 }

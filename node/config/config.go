@@ -185,6 +185,8 @@ type ModelConfig struct {
 	RestartMax   time.Duration `koanf:"restart_max" doc:"Maximum delay before a restart."`
 	PassEnv      []string      `koanf:"pass_env" doc:"Environment variables of the node that engine processes inherit, like [AWS_*], in addition to the known variables of engines. Settings of the node (AUTOGLM_…) are never inherited."`
 	Allowed      []string      `koanf:"allowed_commands" doc:"Servers that the operator may start over the API: names of presets (llama-server, vllm, sglang), without env and with only the args that tune the server, or any for all commands. With any, the operator can run every program as this node's user. Empty: only the commands in engines."`
+
+	OnDemandMemory Size `koanf:"on_demand_memory" doc:"Memory that on-demand engines share, for each GPU. 0: one is loaded at a time."`
 }
 
 // BatchConfig says when a batch is ripe.

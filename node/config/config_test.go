@@ -257,7 +257,7 @@ func TestZeroOfEachSettingIsChecked(t *testing.T) {
 		"batch.age_max": true, "task.retry_percent": true, "retention.tasks": true, "retention.batches": true, "retention.files": true,
 		"retention.audit": true, "scheduling.ageing": true, "scheduling.hedge": true, "scheduling.hedge_after": true,
 		"source.redirects_max": true, "tools.http_concurrency": true, "tools.wasm_concurrency": true,
-		"retention.answers": true, "http.lists_max": true,
+		"retention.answers": true, "http.lists_max": true, "model.on_demand_memory": true,
 		"http.chunk_age": true, "http.stream_retry": true, "http.wait_max": true, "store.block_cache": true, "files.bytes_max": true}
 	c := Default()
 	walk(reflect.ValueOf(c), func(l leaf) {

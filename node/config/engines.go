@@ -124,6 +124,9 @@ func (e *EngineConfig) check(w *wrong, prefix string) bool {
 	}
 	if command {
 		e.checkCommand(w, prefix)
+		w.when(e.Memory != "" && e.StatedMemory() <= 0, prefix+"memory", e.Memory, "use a size like 512MiB or 8GiB")
+		w.when(e.Memory != "" && !e.OnDemand, prefix+"memory", "set without on_demand",
+			"set on_demand, or use limits.memory to limit the processes")
 		return true
 	}
 	w.when(e.Path != "" && !namesModel(e.Path), prefix+"path", e.Path+", which is not a readable file", modelForms)
@@ -146,6 +149,15 @@ func (l *LimitsConfig) Limits() process.Limits {
 		return process.Limits{}
 	}
 	return process.Limits{CPU: l.CPU, Memory: uint64(l.Memory), IOWeight: l.IOWeight, Nice: l.Nice}
+}
+
+// StatedMemory returns the bytes that an on-demand command needs, or 0 if it states none.
+func (e *EngineConfig) StatedMemory() int64 {
+	var size Size
+	if size.UnmarshalText([]byte(e.Memory)) != nil {
+		return 0
+	}
+	return int64(size)
 }
 
 // TakesUnnamed tells whether an engine takes tasks that name no model. What an older program loaded does not say so, and did.

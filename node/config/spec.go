@@ -152,6 +152,7 @@ func MergeSpecs(s, more wire.EngineSpec) wire.EngineSpec {
 	}
 	if s.Path+more.Path == "" && !runsCommand(s) && !runsCommand(more) { // no processes here
 		s.GPU, s.Workers, s.Slots, s.Ctx, s.Limits = "", 0, 0, 0, nil
+		s.OnDemand, s.Memory = false, ""
 	}
 	names := s.Models
 	renamed := len(more.Models) == 0 && IsHubName(more.Path)

@@ -94,6 +94,10 @@ func (t *Table) swap(name string, more wire.EngineSpec, percent int, keep time.D
 		return nil, err
 	}
 	cfg.Timeout = e.cfg.Timeout
+	if percent > 0 && cfg.OnDemand {
+		return nil, fault.New(fault.Invalid, "node.engines", e.name, "an on-demand engine cannot have a canary").
+			WithRemedy("replace its model without --canary; autoglm model rollback reverses that")
+	}
 	if percent > 0 {
 		return t.try(e, cfg, percent)
 	}
@@ -181,6 +185,10 @@ func (t *Table) follow(e *entry, cfg config.EngineConfig, m *instance, version i
 		t.mu.Lock()
 		e.lost = lost
 		t.mu.Unlock()
+		if old.cfg.OnDemand || cfg.OnDemand { // Other models need its memory.
+			old.live.stop()
+			old.live = nil
+		}
 	}
 	t.keep(e, old, keep)
 	return t.changed()

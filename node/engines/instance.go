@@ -32,6 +32,7 @@ const (
 type instance struct {
 	pool    *process.Pool // nil: it has no processes here
 	engines []actors.Engine
+	member  *member // nil: it is always loaded
 
 	plan      *Plan  // of an embedded engine
 	hubName   string // of its model, if that comes from a hub
@@ -109,6 +110,12 @@ func (t *Table) makeEngine(ctx context.Context, c *config.EngineConfig, name str
 		m.engines = append(m.engines, actors.Engine{Engine: engine.WithAliases(e, aliases), Endpoints: endpoints, Named: named,
 			Identity: identity,
 			Price:    price, Concurrency: limit, Knee: behind && limit > concurrencyTrusted, Prefetch: cmp.Or(c.Prefetch, limit)})
+	}
+	if c.OnDemand {
+		if err := t.makeOnDemand(m, c, name); err != nil {
+			m.stop()
+			return nil, err
+		}
 	}
 	return m, nil
 }
@@ -189,6 +196,7 @@ func (t *Table) Status() []status.EngineStatus {
 		s.Plan = plans[e.Name]
 		all = append(all, s)
 	}
+	t.showOnDemand(all)
 	return all
 }
 

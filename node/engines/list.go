@@ -76,7 +76,7 @@ func (e *entry) shown(t *Table, states map[string]status.EngineStatus) wire.Engi
 			s := states[m.Name()]
 			x.Busy += s.InFlight
 			if s.Healthy {
-				x.State = "ready"
+				x.State = healthyState(s.OnDemand)
 			} else if s.Reason != "" {
 				why = append(why, s.Reason)
 			}
@@ -98,6 +98,17 @@ func (e *entry) shown(t *Table, states map[string]status.EngineStatus) wire.Engi
 	}
 	x.Reason = strings.Join(why, "; ")
 	return x
+}
+
+// healthyState is the state of an entry whose engine has no fault.
+func healthyState(d *wire.OnDemand) string {
+	switch {
+	case d == nil || d.State == "loaded":
+		return "ready"
+	case d.State == "unloading":
+		return "draining"
+	}
+	return d.State
 }
 
 // engineAsk is what one node asks of another's table.
@@ -166,6 +177,13 @@ func (t *Table) EngineTable(ctx context.Context) (wire.Engines, error) {
 // ChangeEngine begins a change, on one node or on all: those that have the engine, but for load.
 func (t *Table) ChangeEngine(ctx context.Context, node, do, name string, spec wire.EngineSpec, percent int) (wire.Engines, error) {
 	q := engineAsk{do, name, spec, percent}
+	if spec.OnDemand { // An older node would ignore the setting, and load the model for good.
+		older := slices.DeleteFunc(t.o.Older(), func(name string) bool { return node != allNodes && node != name })
+		if len(older) > 0 {
+			return wire.Engines{}, fault.New(fault.Conflict, "node.engines", "on_demand", "is not supported by these nodes: %s",
+				strings.Join(older, ", ")).WithRemedy("upgrade them first, or name another node with --node")
+		}
+	}
 	if node == allNodes {
 		return t.everywhere(ctx, q)
 	}

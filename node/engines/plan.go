@@ -23,6 +23,9 @@ type Plan struct {
 	AllOnGPU bool             // the model and its cache fit into the memory of GPUs
 	NoGPU    error            // why no GPU is used; nil if one is used or none is wanted
 
+	OnDemand bool  // It is loaded in turn with other such engines.
+	Shared   int64 // model.on_demand_memory
+
 	Started bool // the processes have allocated their memory, so the system no longer reports it as available
 }
 
@@ -36,7 +39,7 @@ func NewPlan(ctx context.Context, m *config.ModelConfig, c *config.EngineConfig,
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{File: file, Embedding: info.Shape.Embedding}
+	p := Plan{File: file, Embedding: info.Shape.Embedding, OnDemand: c.OnDemand, Shared: int64(m.OnDemandMemory)}
 	if !process.Tiny(info.Size) {
 		p.GPUs, p.NoGPU = UsableGPUs(ctx, m, c)
 	}
@@ -70,19 +73,25 @@ func UsableGPUs(ctx context.Context, m *config.ModelConfig, c *config.EngineConf
 
 // fit completes p with the layout for d. d.Memory is what the system reports as available.
 func (p Plan) fit(d process.Demand, others []Plan) (Plan, error) {
+	others, freedHost, freedDevice := p.beside(others)
+	if d.Memory > 0 {
+		d.Memory += freedHost
+	}
 	alone := d
+	alone.Memory = p.within(d.Memory)
 	host, device := p.reserved(others)
 	if d.Memory > 0 {
 		d.Memory = max(d.Memory-host, 1)
 	}
+	d.Memory = p.within(d.Memory)
 	var err error
 	if len(p.GPUs) > 0 {
 		onGPU := d
-		onGPU.GPU, onGPU.Memory = true, -device
+		onGPU.GPU, onGPU.Memory = true, freedDevice-device
 		for _, g := range p.GPUs {
 			onGPU.Memory += g.Free - gpuReserve
 		}
-		onGPU.Memory = max(onGPU.Memory, 1)
+		onGPU.Memory = p.within(max(onGPU.Memory, 1))
 		if p.Layout, err = process.PlanLayout(onGPU); err == nil && p.Shortage == "" {
 			p.AllOnGPU = true
 			return p, nil
@@ -94,7 +103,7 @@ func (p Plan) fit(d process.Demand, others []Plan) (Plan, error) {
 	if p.Layout, err = process.PlanLayout(d); err != nil && len(others) > 0 {
 		for _, o := range others { // the memory that unloading them would free
 			if o.Started && !o.AllOnGPU && alone.Memory > 0 {
-				alone.Memory += o.Private
+				alone.Memory = p.within(alone.Memory + o.Private)
 			}
 		}
 		if _, refused := process.PlanLayout(alone); refused == nil {
@@ -102,10 +111,44 @@ func (p Plan) fit(d process.Demand, others []Plan) (Plan, error) {
 				WithRemedy("unload an engine first, also instead of a swap, which runs both models; or %s", fault.RemedyOf(err))
 		}
 	}
+	if err != nil && p.OnDemand && d.Memory == p.Shared {
+		return p, fault.New(fault.Invalid, "node.engines", "", "%s in model.on_demand_memory", fault.Plain(err)).
+			WithRemedy("increase model.on_demand_memory; or %s", fault.RemedyOf(err))
+	}
 	if len(p.GPUs) > 0 {
 		p.Threads, p.Adaptive = 0, false
 	}
 	return p, err
+}
+
+// within limits the available memory to that of on-demand engines, if p is one. 0 means unknown.
+func (p Plan) within(available int64) int64 {
+	if !p.OnDemand || p.Shared == 0 {
+		return available
+	}
+	return min(cmp.Or(available, p.Shared), p.Shared)
+}
+
+// beside returns the other engines that can be loaded at the same time as p, and the memory that
+// the remaining ones use now. An on-demand engine is planned as if no other were loaded. An engine
+// that is always loaded leaves room for the largest on-demand engines.
+func (p Plan) beside(others []Plan) (kept []Plan, freedHost, freedDevice int64) {
+	others = slices.Clone(others)
+	slices.SortStableFunc(others, func(a, b Plan) int { return cmp.Compare(b.Weights+b.Private, a.Weights+a.Private) })
+	room := map[bool]int64{} // that is left for on-demand engines, by AllOnGPU
+	for _, o := range others {
+		switch {
+		case !o.OnDemand:
+			kept = append(kept, o)
+		case !p.OnDemand && room[o.AllOnGPU] < max(p.Shared, 1):
+			kept, room[o.AllOnGPU] = append(kept, o), room[o.AllOnGPU]+o.Weights+o.Private
+		case o.Started && o.AllOnGPU:
+			freedDevice += o.Weights + o.Private
+		case o.Started:
+			freedHost += o.Private
+		}
+	}
+	return kept, freedHost, freedDevice
 }
 
 // reserved returns the memory of the machine and of GPUs that other engines need although the

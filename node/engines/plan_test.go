@@ -51,6 +51,37 @@ func TestPlanBesideOtherEngines(t *testing.T) {
 	}
 }
 
+func TestPlanOnDemand(t *testing.T) {
+	demand := process.Demand{Weights: 2e9, Shape: gguf.Shape{TokenBytes: 196608}, Memory: 6e9, CPUs: 2}
+	other := func(file string, bytes int64, started bool) Plan {
+		return Plan{Layout: process.Layout{Weights: bytes / 2, Private: bytes / 2}, File: file, Started: started, OnDemand: true}
+	}
+	three := []Plan{other("x", 1e9, false), other("y", 2e9, false), other("z", 2e9, false)}
+	short := demand
+	short.Memory = 1e9
+	_, err := Plan{OnDemand: true}.fit(short, []Plan{other("x", 6e9, true)})
+	require.NoError(t, err, "the memory of a loaded one is free in the next turn")
+	for name, c := range map[string]struct {
+		plan   Plan
+		others []Plan
+		want   string
+	}{
+		"the others are not loaded with it":  {Plan{OnDemand: true}, three, "2 slots of 4096"},
+		"a loaded one does not count":        {Plan{OnDemand: true}, []Plan{other("x", 6e9, true)}, "2 slots of 4096"},
+		"it stays within the shared memory":  {Plan{OnDemand: true, Shared: 3e9}, nil, "1 slot of 2048"},
+		"the shared memory is too small":     {Plan{OnDemand: true, Shared: 2e9}, nil, "is available in model.on_demand_memory"},
+		"a permanent one counts the largest": {Plan{}, three, "1 slot of 4096"},
+		"or as many as may be loaded":        {Plan{Shared: 4e9}, three, "beside the node's other engines"},
+	} {
+		p, err := c.plan.fit(demand, c.others)
+		got := p.String()
+		if err != nil {
+			got = fault.Shown(err)
+		}
+		require.Contains(t, got, c.want, name)
+	}
+}
+
 // sparseModel writes the header of a model with 32 MiB of weights.
 func sparseModel(t *testing.T, architecture string) string {
 	t.Helper()

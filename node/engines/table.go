@@ -18,8 +18,10 @@ import (
 	"github.com/open-autoglm/autoglm/actors"
 	"github.com/open-autoglm/autoglm/actors/engine"
 	"github.com/open-autoglm/autoglm/actors/engine/process"
+	"github.com/open-autoglm/autoglm/actors/metrics"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
+	"github.com/open-autoglm/autoglm/node/engines/rotation"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -41,6 +43,9 @@ type Table struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // changes under way, and former ones that end
 
+	meter  *metrics.Meter // from Start on
+	demand onDemand
+
 	configuring sync.Mutex          // held by Configure
 	defined     map[string]string   // engines of the configuration, by name: their definitions
 	coming      map[string]*arrival // engines that Configure has started
@@ -61,6 +66,7 @@ type Options struct {
 	Settings func() *config.Config // those in force
 	Shipped  Model                 // of an embedded engine that names none
 	Changed  func() error          // tells the other nodes that the number of engines is another
+	Older    func() []string       // the living nodes whose version has no on-demand engines
 	Now      func() time.Time      // the wall clock
 	Log      *slog.Logger
 }
@@ -122,12 +128,13 @@ const (
 // New makes an empty table.
 func New(o Options) *Table {
 	t := &Table{o: o, defined: map[string]string{}, coming: map[string]*arrival{}, last: map[string]int{}}
+	t.demand.members, t.demand.remote = map[*rotation.Engine]*member{}, map[string]peerReport{}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
 
 // Start lets the table change: sys runs what Open returned.
-func (t *Table) Start(sys *actors.System) { t.sys = sys }
+func (t *Table) Start(sys *actors.System, meter *metrics.Meter) { t.sys, t.meter = sys, meter }
 
 // Engines returns the engines that take work.
 func (t *Table) Engines() (all []actors.Engine) {
@@ -137,10 +144,10 @@ func (t *Table) Engines() (all []actors.Engine) {
 	return all
 }
 
-// Pools returns the processes of those that have some.
+// Pools returns the processes of those that have some, except on-demand engines.
 func (t *Table) Pools() (all []*process.Pool) {
 	for _, m := range t.all() {
-		if m.pool != nil {
+		if m.pool != nil && m.member == nil {
 			all = append(all, m.pool)
 		}
 	}
@@ -261,8 +268,8 @@ func (t *Table) comeUp(ctx context.Context, e *entry, cfg *config.EngineConfig, 
 		return nil, err
 	}
 	m, err := t.makeEngine(ctx, cfg, engineName(e.name, version), e) // load_timeout does not cover a download
-	if err != nil {
-		return nil, err
+	if err != nil || m.member != nil {                               // An on-demand engine has no memory before its turn.
+		return m, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.o.Config.Model.LoadTimeout)
 	defer cancel()
@@ -313,6 +320,7 @@ func (t *Table) add(m *instance) error {
 			return err
 		}
 	}
+	t.enlist(m)
 	t.offered(m)
 	return nil
 }
@@ -345,6 +353,7 @@ func (t *Table) offered(m *instance) {
 
 // remove drains an engine: nothing runs there for longer than a task may.
 func (t *Table) remove(m *instance) {
+	t.dismiss(m)
 	ctx, cancel := context.WithTimeout(t.ctx, t.o.Settings().Task.TimeoutMax)
 	defer cancel()
 	var wg sync.WaitGroup

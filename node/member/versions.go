@@ -28,7 +28,8 @@ const (
 	LevelFlows        = 18 // subtasks: reports, parallel maps and loops
 	LevelCollections  = 19 // collections of documents
 	LevelRounds       = 20 // table jobs that ask in rounds, such as those with an accuracy
-	LevelCurrent      = LevelRounds
+	LevelOnDemand     = 21 // engines that are loaded on demand
+	LevelCurrent      = LevelOnDemand
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

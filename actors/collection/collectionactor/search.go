@@ -3,7 +3,6 @@ package collectionactor
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -17,6 +16,7 @@ import (
 const (
 	questionSlots  = 64               // questions that a node embeds at once
 	questionWithin = 10 * time.Second // After this time, a search continues without embeddings.
+	loadWithin     = 2 * time.Minute  // The same for a model that is loaded on demand.
 	questionPause  = 30 * time.Second // After a failure, searches do not ask the model for so long.
 )
 
@@ -90,19 +90,39 @@ func (s *Store) embedQuestion(ctx context.Context, id, model, query string) ([]b
 	if !s.o.Tasks.Embeds(ctx, model) {
 		return nil, fmt.Errorf("no engine serves the model %s", model)
 	}
-	limited, cancel := context.WithTimeout(ctx, questionWithin)
+	limited, cancel := s.limitQuestion(ctx, model)
 	defer cancel()
 	vector, err := s.runQuestion(limited, id, model, query)
 	if err == nil || ctx.Err() != nil {
 		return vector, err
 	}
-	if errors.Is(limited.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("the model %s did not answer within %v", model, questionWithin)
+	if limited.Err() != nil {
+		err = context.Cause(limited)
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.failures[key] = failure{err, s.o.Now().Add(questionPause)}
 	return nil, err
+}
+
+// limitQuestion ends a context after questionWithin. A model that is loaded on demand gets more
+// time, but at most half of what ctx has left, so that the search can still do without it.
+func (s *Store) limitQuestion(ctx context.Context, model string) (context.Context, func()) {
+	longest := loadWithin
+	if end, ok := ctx.Deadline(); ok {
+		longest = min(longest, max(time.Until(end)/2, questionWithin))
+	}
+	late := func(d time.Duration) error {
+		return fmt.Errorf("the model %s did not answer within %v", model, d.Round(time.Second))
+	}
+	ctx, stop := context.WithTimeoutCause(ctx, longest, late(longest))
+	limited, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(questionWithin, func() {
+		if s.o.OnDemand == nil || !s.o.OnDemand(limited, model) {
+			cancel(late(questionWithin))
+		}
+	})
+	return limited, func() { timer.Stop(); stop() }
 }
 
 func (s *Store) runQuestion(ctx context.Context, id, model, query string) ([]byte, error) {

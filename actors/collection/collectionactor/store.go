@@ -38,6 +38,9 @@ type Options struct {
 	Dir    string       // for temporary files
 	Now    entity.Clock
 	Log    *slog.Logger
+
+	// OnDemand reports whether an engine without a fault loads a model on demand. It may be nil.
+	OnDemand func(ctx context.Context, model string) bool
 }
 
 // blobs is the part of blob.Store that a Store uses.

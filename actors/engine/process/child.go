@@ -298,7 +298,7 @@ func (c *Child) watch(ctx context.Context, p *process) (why string, readyFor tim
 	for {
 		every := o.ProbeEvery
 		if readyAt.IsZero() { // often at first: a small model is ready in a tenth of a second
-			every = min(every, 10*time.Millisecond+time.Since(startedAt)/10)
+			every = min(every, 10*time.Millisecond+time.Since(startedAt)/100)
 		}
 		switch next(ctx, p.done, every) {
 		case asked:

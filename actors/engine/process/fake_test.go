@@ -161,7 +161,8 @@ const okAnswer = `{"model":%q,"choices":[{"message":{"content":"hi"},"finish_rea
 // fakeParent runs a pool until it is killed; it says "ready" on stdout once the worker is.
 func fakeParent(mode string) {
 	o := fakeOptions(os.Getenv(fakeDir), "pdeath")
-	if mode == "parent-command" {
+	if mode == "parent-command" { // The server has a child of its own.
+		o = fakeOptions(os.Getenv(fakeDir), "family")
 		o.Command = fakeCommand("--listen", "{{.Host}}:{{.Port}}")
 	}
 	o.Log = slog.New(slog.DiscardHandler)

@@ -39,14 +39,12 @@ func StartFilter(binary string, args, env []string, onStderr func(line string)) 
 	f, started := &Filter{Stdin: stdin, Stdout: stdout}, make(chan error)
 	go func() {
 		runtime.LockOSThread() // The kernel kills the program when this thread ends.
-		p, err := startProcess(start{binary: binary, args: args, env: env, isolated: true,
+		p, err := startProcess(start{binary: binary, args: args, env: env, isolated: true, guarded: true,
 			stdin: childIn, stdout: childOut, out: newLineTail(onStderr)})
 		if err != nil {
 			started <- err
 			return
 		}
-		release := guardGroup(p.pid())
-		defer release()
 		f.process = p
 		started <- nil
 		<-p.done
@@ -71,8 +69,8 @@ func (f *Filter) Stop() (exit string) {
 }
 
 // guardGroup adds a shell to a process group, which kills the group when this process ends. The
-// kernel kills only the direct child, but launchers like npx run the real program as their child.
-// On a system without a shell, that program sees only the end of its input.
+// kernel kills only the direct child, but launchers like npx run the real program as their child,
+// and the children of vLLM have the memory of its model. It does nothing without a shell.
 func guardGroup(group int) (release func()) {
 	guard := exec.Command("/bin/sh", "-c", "read line; kill -s KILL 0")
 	guard.Env = []string{}

@@ -79,6 +79,7 @@ func (c *Child) spawn() (*process, error) {
 		s.args, s.env, s.pipe = c.pool.args(c.socket), env, true
 		return startProcess(s)
 	}
+	s.guarded = true
 	f := CommandFields{Path: o.Model, Model: o.ModelID, Host: commandHost, Socket: c.socket, Slots: o.Slots, Ctx: o.Ctx, GPU: o.GPU}
 	at := &place{network: "unix", address: c.socket}
 	if o.Command.uses.socket {

@@ -68,8 +68,8 @@ type Pool struct {
 	tempDir  string // removed by Stop; empty when the caller gave SocketDir
 
 	mu      sync.Mutex
-	started bool
-	ctx     context.Context // ends when Stop is called
+	endRun  context.CancelFunc // ends the workers of Start; nil: they are not started
+	ctx     context.Context    // ends when Stop is called
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup
 	changed chan struct{} // closed and replaced at each change of state, for WaitReady
@@ -218,19 +218,43 @@ func (p *Pool) prepareSockets() error {
 	return nil
 }
 
-// Start starts every worker and returns at once; they load in the background. A second call, and
-// one after Stop, does nothing.
+// Start starts every worker and returns at once; they load in the background. A second call
+// before Unload, and one after Stop, does nothing.
 func (p *Pool) Start() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.started || p.ctx.Err() != nil {
+	if p.endRun != nil || p.ctx.Err() != nil {
 		return
 	}
-	p.started = true
+	var run context.Context
+	run, p.endRun = context.WithCancel(p.ctx)
 	for _, c := range p.children {
-		p.loops.Go(func() { c.supervise(p.ctx) })
+		p.loops.Go(func() { c.supervise(run) })
 	}
 }
+
+// Unload ends the workers as Stop does, but Start can start them again. Their earlier failures are
+// forgotten. It must not be called at the same time as Start.
+func (p *Pool) Unload() {
+	p.mu.Lock()
+	end := p.endRun
+	p.endRun = nil
+	p.mu.Unlock()
+	if end == nil {
+		return
+	}
+	end()
+	p.loops.Wait()
+	for _, c := range p.children {
+		c.tail.clear()
+		c.mu.Lock()
+		c.status.LastExit, c.failures = "", 0
+		c.mu.Unlock()
+	}
+}
+
+// Stopped is closed when Stop is called.
+func (p *Pool) Stopped() <-chan struct{} { return p.ctx.Done() }
 
 // Stop drains every worker (SIGTERM, then SIGKILL after StopTimeout) and returns when all their
 // processes and goroutines have ended. It is safe to call twice, and while workers are starting.

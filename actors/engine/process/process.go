@@ -38,6 +38,7 @@ type start struct {
 	args, env []string
 	pass      []string // names of this process' variables that it gets beside engineEnv
 	pipe      bool     // it gets a standard input that ends with this process
+	guarded   bool     // see guardGroup
 	out       io.Writer
 	name      string // of its cgroup, where the plan has one
 	root      string // below which that is
@@ -86,6 +87,10 @@ func startProcess(s start) (p *process, err error) {
 	s.plan.missed = append(s.plan.missed, limitProcess(cmd.Process.Pid, s.plan)...)
 	ctx, cancel := context.WithCancel(context.Background())
 	p = &process{cmd: cmd, stdin: stdin, ctx: ctx, done: ctx.Done(), plan: s.plan}
+	release := func() {}
+	if s.guarded {
+		release = guardGroup(cmd.Process.Pid)
+	}
 	go func() {
 		if endGroup(cmd.Process.Pid) {
 			p.markGone() // Wait reaps it, and may go on for pipeWait
@@ -96,6 +101,7 @@ func startProcess(s start) (p *process, err error) {
 		}
 		_ = cmd.Wait() // what it would say is in ProcessState
 		p.markGone()
+		release()
 		if group != nil {
 			_ = group.remove() // the next node's start does it, too
 		}

@@ -80,6 +80,13 @@ func (l *lineTail) begin() {
 	l.stale, l.lack = true, ""
 }
 
+// clear forgets what earlier processes said.
+func (l *lineTail) clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.line, l.kept, l.lack = nil, nil, ""
+}
+
 // lacks is what the newest process said of memory that it could not have; empty: nothing.
 func (l *lineTail) lacks() string {
 	l.mu.Lock()

@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,13 @@ type Engine struct {
 	InFlight  int
 	Paused    time.Time // it is asked nothing before then; zero: it may be
 	Refuses   bool      // it accepts no requests: Reason says why
+	Unloaded  *Unloaded // nil unless it is an on-demand engine that waits for its turn
+}
+
+// Unloaded says when the model of an on-demand engine is loaded.
+type Unloaded struct {
+	Text string        // a sentence
+	Wait time.Duration // estimated; 0 if it is not known
 }
 
 // Node is a node of the cluster.
@@ -78,6 +86,7 @@ const (
 	ForEngine    = "engine_down"   // those that do are down
 	ForPause     = "engine_paused" // or asked for a pause
 	ForSlot      = "engine_busy"   // or have all that they may
+	ForLoad      = "model_loading" // or have not loaded their model yet
 	ForTurn      = "queue"         // one has room: it is about to be claimed
 	ForQuota     = "quota"         // one has room, and its tenant has as much as it may
 	ForAttempt   = "attempt"       // an attempt runs
@@ -88,7 +97,7 @@ const (
 
 // Why is what a task waits for.
 type Why struct {
-	Code  string     `json:"code" enum:"nothing,not_before,backoff,no_engine,engine_down,engine_paused,engine_busy,queue,quota,attempt,attempt_lost,callback,newer_program"`
+	Code  string     `json:"code" enum:"nothing,not_before,backoff,no_engine,engine_down,engine_paused,engine_busy,model_loading,queue,quota,attempt,attempt_lost,callback,newer_program"`
 	Text  string     `json:"text" doc:"Explanation for people."`
 	Until *time.Time `json:"until,omitempty" doc:"When the wait ends, if that is known."`
 	Ahead *int       `json:"ahead,omitempty" doc:"Number of tasks of the same tenant before this one in the queue, as far as counted."`
@@ -266,13 +275,15 @@ func what(l task.Lot) string {
 
 // choose says why none of the engines that could take a task does: of each the trouble that ends first.
 func choose(serve []at, now time.Time) Why {
-	var room, busy, paused, down []at
+	var room, busy, paused, down, unloaded []at
 	for _, e := range serve {
 		switch {
 		case e.Refuses, e.Healthy && e.Paused.After(now):
 			paused = append(paused, e)
 		case !e.Healthy:
 			down = append(down, e)
+		case e.Unloaded != nil:
+			unloaded = append(unloaded, e)
 		case e.InFlight >= e.Limit:
 			busy = append(busy, e)
 		default:
@@ -313,12 +324,24 @@ func choose(serve []at, now time.Time) Why {
 			rest = fmt.Sprintf(" Paused at their own request: %s.", say(paused, wait)) + rest
 		}
 		return Why{Code: ForSlot, Text: fmt.Sprintf("All these engines are busy: %s.%s", say(busy, load), rest)}
+	case len(unloaded) > 0:
+		e := slices.MinFunc(unloaded, func(a, b at) int {
+			return cmp.Compare(cmp.Or(a.Unloaded.Wait, math.MaxInt64), cmp.Or(b.Unloaded.Wait, math.MaxInt64))
+		})
+		w := Why{Code: ForLoad, Text: fmt.Sprintf("Engine %s loads its model on demand. %s%s", e.name(), e.Unloaded.Text, rest)}
+		if e.Unloaded.Wait > 0 {
+			w.Until = new(now.Add(e.Unloaded.Wait))
+		}
+		return w
 	case len(paused) > 0:
 		first := slices.MinFunc(paused, func(a, b at) int { return a.Paused.Compare(b.Paused) }).Paused
 		if slices.ContainsFunc(paused, func(e at) bool { return e.Refuses }) {
 			return until(ForPause, first, "These engines are paused: %s. They get one task at a time as a test, which does not count as an attempt.%s", say(paused, wait), rest)
 		}
 		return until(ForPause, first, "These engines are overloaded and asked for a pause: %s.%s", say(paused, wait), rest)
+	}
+	if e := down[0]; e.Unloaded != nil {
+		return Why{Code: ForEngine, Text: fmt.Sprintf("All these engines are down: %s. %s", say(down, why), e.Unloaded.Text)}
 	}
 	return Why{Code: ForEngine, Text: fmt.Sprintf("All these engines are down: %s. Start one of them, or check its URL.", say(down, why))}
 }

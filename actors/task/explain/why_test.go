@@ -53,6 +53,9 @@ func TestExplain(t *testing.T) {
 	}
 	refused := task.Fact{Event: task.AttemptFailed, At: noon.Add(2 * time.Second), Attempt: 1, Until: noon.Add(5 * time.Second), Free: true, Error: &task.Failure{Kind: "overloaded", Message: "the engine answered 429", Remedy: "add credit"}}
 	other := func(e *Engine) { e.Models = []string{"tiny"} }
+	unloaded := func(wait time.Duration) func(*Engine) {
+		return func(e *Engine) { e.Unloaded = &Unloaded{Text: "It is loaded next.", Wait: wait} }
+	}
 	named := func(e *Engine) { e.Named = true }
 	tools := func(model string) func(*Engine) {
 		return func(e *Engine) { e.Models, e.Endpoints = []string{model}, []string{task.EndpointTool} }
@@ -124,6 +127,12 @@ func TestExplain(t *testing.T) {
 			text: `It waits for an engine that serves model "glm". An engine has a free slot, so it should start soon: a/e has 0 of 4.`},
 		"busy, others waiting": {facts: []task.Fact{submitted(nil)}, nodes: one(engine("e", busy), engine("f", paused)), ahead: Waiting{Known: true, Count: 12}, code: ForSlot,
 			text: `It waits for an engine that serves model "glm". All these engines are busy: a/e has 4 of 4. Paused at their own request: a/f until 12:00:20 UTC. 12 tasks are before it in its queue.`},
+		"its model is not loaded": {facts: []task.Fact{submitted(nil)}, code: ForLoad, until: 40 * time.Second,
+			nodes: one(engine("e", unloaded(0)), engine("f", unloaded(30*time.Second))),
+			text:  `It waits for an engine that serves model "glm". Engine a/f loads its model on demand. It is loaded next.`},
+		"its model is loaded elsewhere": {facts: []task.Fact{submitted(nil)}, code: ForSlot,
+			nodes: one(engine("e", unloaded(0)), engine("f", busy)),
+			text:  `It waits for an engine that serves model "glm". All these engines are busy: a/f has 4 of 4.`},
 		"many wait": {facts: []task.Fact{submitted(nil)}, nodes: one(engine("e", nil)), ahead: Waiting{Known: true, Count: 1000, More: true, Own: true}, code: ForTurn,
 			text: `It waits for an engine that serves model "glm". An engine has a free slot, so it should start soon: a/e has 0 of 4. At least 1000 tasks of yours are before it in its queue.`},
 		"a deadline": {facts: []task.Fact{submitted(func(s *task.Spec) { d := noon.Add(24 * time.Hour); s.Deadline = &d })}, nodes: one(engine("e", nil)), ahead: Waiting{Known: true}, code: ForTurn,

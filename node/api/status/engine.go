@@ -27,6 +27,8 @@ type EngineStatus struct {
 	Refuses   bool      // it accepts no requests: Reason says why
 	Aliases   []string  // as configured; a node of an older program does not say so
 	Plan      string    // of an embedded engine: its workers, threads, slots, context and memory
+
+	OnDemand *wire.OnDemand // nil: its model is always loaded
 }
 
 // EngineOf is an engine's state on the wire: empty lists are [] in JSON, not null.

@@ -45,7 +45,23 @@ type EngineSpec struct {
 //
 // The other fields of the two types cannot move here, because Go programs name them in struct
 // literals, where an embedded field cannot be named.
-type EngineSettings struct{}
+type EngineSettings struct {
+	OnDemand bool `json:"on_demand,omitempty" koanf:"on_demand" only:"processes" doc:"Load the model only for its tasks, in turn with others."`
+
+	Memory string `json:"memory,omitempty" koanf:"memory" only:"command" doc:"Its part of model.on_demand_memory, like 8GiB. Empty: all."`
+}
+
+// OnDemand is the state of an engine that is loaded only for its tasks.
+type OnDemand struct {
+	State    string   `json:"state" enum:"unloaded,loading,loaded,unloading"`
+	Text     string   `json:"text" doc:"When the model is loaded, for people."`
+	Waiting  int64    `json:"waiting,omitempty" doc:"Number of tasks in the cluster that wait for its model."`
+	Wait     float64  `json:"wait_seconds,omitempty" doc:"Estimated time until it is loaded. Missing if that is not known."`
+	Behind   []string `json:"behind,omitempty" doc:"Models that have their turn first."`
+	Loads    int      `json:"loads,omitempty" doc:"Number of loads since the engine was added or its node started."`
+	LoadTime float64  `json:"load_seconds,omitempty" doc:"Duration of the last load."`
+	Memory   int64    `json:"memory_bytes,omitempty" doc:"Its part of model.on_demand_memory. Missing: all of it."`
+}
 
 // EngineCost is the price of a million tokens.
 type EngineCost struct {
@@ -94,7 +110,7 @@ type EngineEntry struct {
 	Node    string        `json:"node"`
 	Name    string        `json:"name"`
 	Source  string        `json:"source" enum:"configuration,loaded"`
-	State   string        `json:"state" enum:"loading,ready,down,draining,failed"`
+	State   string        `json:"state" enum:"loading,ready,down,draining,failed,unloaded"`
 	Reason  string        `json:"reason,omitempty" doc:"Latest problem, and other remarks."`
 	Version int           `json:"version" doc:"Version of the engine's model, starting at 1."`
 	Spec    EngineSpec    `json:"spec"`

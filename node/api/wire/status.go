@@ -59,6 +59,7 @@ type Engine struct {
 	Refuses   bool      `json:"refuses,omitempty" doc:"The engine refuses requests at the moment: it is overloaded, or its quota or credit is used up. Its tasks wait, and one at a time is tried."`
 	Aliases   []string  `json:"aliases,omitempty" doc:"Additional names of its model from the configuration."`
 	Plan      string    `json:"plan,omitempty" doc:"How the node runs the model of an embedded engine: GPUs, workers, threads, slots, context and estimated memory."`
+	OnDemand  *OnDemand `json:"on_demand,omitempty" doc:"Only for an on-demand engine, which is healthy while it is not loaded."`
 }
 
 // Disk is how full the disk below the data directory is.
