@@ -14,16 +14,10 @@ GLM_MARCH     ?= $(if $(filter $(words $(GLM_NEEDS)),$(words $(filter $(GLM_NEED
 GLM_JOBS ?= 2
 
 # $(call glm-env,LEVEL): the whole environment of a build or test of cmd/glm-worker/...
-# Plain go build gives SSE2 only, 5 to 10 times slower; the flags must go through the environment, because #cgo lines
+# Plain go build gives llama.cpp SSE2 only; package kernels does not depend on that. The flags must go through the environment, because #cgo lines
 # here do not reach the packages of another module. -trimpath is part of the cache key, so it is in both.
-#
-# llama.cpp has matrix kernels (f16, q8_0) that are used for two columns and more but not for one: with them the scores of
-# an answer change in the fourth digit with who shares its batch, and an answer takes 35 to 40 % less processor time (5.5
-# against 3.5 ms for one of the shipped model). GLM_EXACT=1 builds without them: then scores are equal to the last bit
-# whoever shares the batch, and llama.TestScoresDoNotDependOnTheBatch holds them to that.
-GLM_EXACT ?=
-glm-flags = -O3 -march=$(1)$(if $(filter x86-64-v3,$(1)), -mno-lzcnt)$(if $(GLM_EXACT), -UGGML_USE_LLAMAFILE)
-glm-env = GLM_EXACT=$(GLM_EXACT) CGO_ENABLED=1 CGO_CFLAGS="$(glm-flags)" CGO_CXXFLAGS="$(glm-flags)" GOFLAGS="$(strip $(GOFLAGS) -trimpath)"
+glm-flags = -O3 -march=$(1)$(if $(filter x86-64-v3,$(1)), -mno-lzcnt)
+glm-env = CGO_ENABLED=1 CGO_CFLAGS="$(glm-flags)" CGO_CXXFLAGS="$(glm-flags)" GOFLAGS="$(strip $(GOFLAGS) -trimpath)"
 GLM_ENV = $(call glm-env,$(GLM_MARCH))
 
 # Everything a rebuild depends on; go build itself decides what is stale, so this is only to skip calling it.

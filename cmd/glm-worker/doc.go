@@ -11,7 +11,7 @@
 //
 //	main ─► life ─► socket, gguf (the file), llama (the binding), chat (the template) ─► jinja
 //	         ├────► cores (the number of threads)
-//	         └────► openai (HTTP) ─► grammar (JSON schemas) ─► engine (continuous batching) ─► sample, llama
+//	         └────► openai (HTTP) ─► grammar (JSON schemas) ─► engine (continuous batching) ─► sample, llama ─► kernels
 //
 // Routes: POST /v1/chat/completions, /v1/completions, /v1/embeddings, /tokenize; GET /v1/models, /health, /metrics.
 //
@@ -19,6 +19,6 @@
 // somebody else holds: another start would meet it again. A processor too old for the build ends it with 1 and a line
 // that names the way out, before anything else runs.
 //
-// Equal requests get equal answers (with temperature 0 or a seed), to the last bit of the scores, whoever shares the
-// batch and however much of the prompt was computed before: see build.mk for what that costs.
+// With temperature 0 or a seed, equal requests get equal answers unless two tokens are almost
+// equally likely: the rounding of the scores depends on the other requests.
 package main

@@ -20,6 +20,7 @@ import (
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/cores"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/cpulevel"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
+	"github.com/open-autoglm/autoglm/cmd/glm-worker/kernels"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/llama"
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/openai"
 )
@@ -82,7 +83,8 @@ func run(c config) (code int) {
 		api.Ready(o.w.served(c.name))
 		slog.Info("ready", "name", c.name, "model", o.w.model.Describe(), "parameters", o.w.model.Params(), "slots", c.slots,
 			"ctx", o.w.engine.Context(), "threads", c.threads, "adaptive_threads", c.threadsMax > 0, "embedding", o.w.model.Embedding(),
-			"cpu", cpulevel.Level(), "took", time.Since(began).Round(time.Millisecond))
+			"cpu", cpulevel.Level(), "kernels", kernels.Name(), "shared_cache", o.w.context.Shares(),
+			"took", time.Since(began).Round(time.Millisecond))
 		return work(c, o.w, api, server, stop, served)
 	case <-stop: // nothing was accepted yet; the loading thread ends with the process
 		_ = server.Close()

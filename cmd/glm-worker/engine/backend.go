@@ -22,6 +22,10 @@ type Backend interface {
 	// Drop forgets a slot's positions >= from, and returns how many it still holds: from, or 0 where the model cannot go
 	// on from there.
 	Drop(slot, from int) (kept int)
+	// Shares reports whether Share may be called.
+	Shares() bool
+	// Share replaces what the slot to holds by the first n positions of the slot from.
+	Share(from, to, n int)
 	// Embed returns the vector of each text.
 	Embed(texts [][]int32) ([][]float32, error)
 	// SetThreads sets the number of threads for later calls of Decode and Embed.
@@ -40,6 +44,9 @@ type Matcher interface {
 	Mask(logits []float32)   // minus infinity for all that is not allowed; slow
 	Accept(token int32)      // only what Allows allowed
 	Close()
+
+	Allowed(tokens []int32) []int32 // those of some tokens with a text that Allows allows
+	Clone() Matcher                 // a copy that moves on by itself
 }
 
 // Kind is what a token does in an answer.
@@ -56,6 +63,8 @@ type Vocab struct {
 	Pieces []string // the bytes of each token, which need not be whole characters
 	Kinds  []Kind
 	End    int32 // the end token that a Matcher knows
+
+	Tokenize func(text string) []int32 // nil: the model also picks the tokens that a grammar forces
 }
 
 // specials are the tokens that do not speak, split in two.

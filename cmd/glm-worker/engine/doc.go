@@ -8,6 +8,9 @@
 // Each round every running answer gets one token and the rest of the batch is filled with pieces of new prompts, oldest
 // first. So a long prompt delays nobody for more than a round, and a free slot is taken in the next one.
 //
+// A beginning that prompts have in common is computed once. Tokens that a grammar forces are not
+// picked, but computed with the token before them (forced.go).
+//
 // Texts to embed share steps of their own, one before each round (embed.go). The limit of a step
 // follows the measured speed, and progress.go tells a slow step from one that never ends.
 //

@@ -28,6 +28,7 @@ type Engine struct {
 	vocab   Vocab
 	ends    []int32 // end tokens
 	banned  []int32 // tokens never picked
+	forcer  *forcer // may be nil
 
 	mu       sync.Mutex
 	waiting  []*job // len <= config.Queue, oldest first
@@ -83,6 +84,7 @@ func New(backend Backend, vocab Vocab, config Config) (*Engine, error) {
 		wake: make(chan struct{}, 1), stopped: make(chan struct{}), broken: make(chan error, 1),
 	}
 	e.ends, e.banned = vocab.specials()
+	e.forcer = newForcer(&e.vocab)
 	e.loop.slots = make([]slot, config.Slots)
 	e.loop.stepTokens = stepTokensMin(config)
 	go e.run()

@@ -187,7 +187,7 @@ func (s *slow) Allows(token int32) bool {
 	return s.Literal.Allows(token)
 }
 
-type impossible struct{}
+type impossible struct{ engine.Matcher }
 
 func (impossible) Allows(int32) bool { return false }
 func (impossible) Mask(scores []float32) {

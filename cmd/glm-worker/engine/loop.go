@@ -35,6 +35,7 @@ type slot struct {
 	tokens   []int32 // prompt, then what was picked
 	fed      int     // tokens[:fed] are in the model's cache; fed <= len(tokens)
 	parked   bool
+	waits    bool // for an older slot that computes the same tokens
 	sampler  *sample.Sampler
 	thought  thought
 	text     text // of the answer
@@ -133,6 +134,27 @@ func (e *Engine) place(j *job) {
 	e.counts.running.Add(1)
 	e.counts.cached.Add(int64(same))
 	j.stream.cached(same)
+	e.deliver(best, e.force(s))
+}
+
+// sharePrefixes lets each prompt take what another slot has computed of it, or wait for that.
+func (e *Engine) sharePrefixes() {
+	if !e.backend.Shares() {
+		return
+	}
+	for i := range e.loop.slots {
+		s := &e.loop.slots[i]
+		if s.waits = false; s.job == nil || s.parked {
+			continue
+		}
+		var from, n int
+		if from, n, s.waits = findPrefix(e.loop.slots, i); n > 0 {
+			e.backend.Share(from, i, n)
+			e.counts.cached.Add(int64(n - s.fed))
+			s.job.stream.cached(n - s.fed)
+			s.fed = n
+		}
+	}
 }
 
 // release frees a slot; its tokens stay in the cache for a prompt that begins the same.
@@ -169,6 +191,7 @@ func (e *Engine) cutAll() {
 func (e *Engine) round() {
 	limit := e.loop.stepTokens
 	for {
+		e.sharePrefixes()
 		parts := plan(e.sequences(), limit)
 		if len(parts) == 0 {
 			return // all that ran was parked or failed
@@ -215,7 +238,7 @@ func (e *Engine) sequences() []sequence {
 	var all []sequence
 	for i := range e.loop.slots {
 		if s := &e.loop.slots[i]; s.job != nil {
-			all = append(all, sequence{slot: i, order: s.order, todo: len(s.tokens) - s.fed, parked: s.parked})
+			all = append(all, sequence{slot: i, order: s.order, todo: len(s.tokens) - s.fed, parked: s.parked, waits: s.waits})
 		}
 	}
 	return all
@@ -225,7 +248,7 @@ func (e *Engine) sequences() []sequence {
 func (e *Engine) fill(parts []part) {
 	l := &e.loop
 	l.batch, l.rows = l.batch[:0], l.rows[:0]
-	// llama.cpp reads the weights once for each run of slots with consecutive numbers.
+	// With a cache for each slot, llama.cpp reads the weights once for each run of adjacent slots.
 	slices.SortFunc(parts, func(a, b part) int { return a.slot - b.slot })
 	for _, p := range parts {
 		s := &l.slots[p.slot]
@@ -248,14 +271,22 @@ func (e *Engine) advance(parts []part) {
 		s.fed += p.n
 	}
 	for _, r := range e.loop.rows {
-		stream := e.loop.slots[r.slot].job.stream
-		more, err := e.step(&e.loop.slots[r.slot], r.at)
-		if more.Finish != "" || err != nil {
-			e.release(r.slot, err) // first, so that whoever has an answer finds its slot free
+		if more, err := e.step(&e.loop.slots[r.slot], r.at); err != nil {
+			e.release(r.slot, err)
+		} else {
+			e.deliver(r.slot, more)
 		}
-		if err == nil {
-			stream.add(more)
-		}
+	}
+}
+
+// deliver gives more of an answer to its reader.
+func (e *Engine) deliver(slot int, more []Answer) {
+	stream := e.loop.slots[slot].job.stream
+	if len(more) > 0 && more[len(more)-1].Finish != "" {
+		e.release(slot, nil) // first, so that whoever has an answer finds its slot free
+	}
+	for _, a := range more {
+		stream.add(a)
 	}
 }
 

@@ -18,12 +18,40 @@ const matchingMax = 10 * time.Second
 // triesMax is how many tokens are tried on a grammar before it is asked about all of them.
 const triesMax = 8
 
-// step picks one answer's next token and returns what it adds.
-func (e *Engine) step(s *slot, at int) (more Answer, err error) {
+// step picks one answer's next token, and returns what it and the forced tokens after it add.
+func (e *Engine) step(s *slot, at int) ([]Answer, error) {
 	token, chance, err := e.pick(s, at)
 	if err != nil {
-		return more, err
+		return nil, err
 	}
+	more := []Answer{e.add(s, token, chance)}
+	if more[0].Finish != "" {
+		return more, nil
+	}
+	return append(more, e.force(s)...), nil
+}
+
+// force adds the tokens that the grammar leaves no choice about. Their probability is 1.
+func (e *Engine) force(s *slot) (more []Answer) {
+	if e.forcer == nil || s.job.Matcher == nil || s.thought.phase != answering {
+		return nil
+	}
+	began, before := e.config.Clock(), s.matching
+	e.forcer.follow(s.job.Matcher, func(token int32) bool {
+		var chance *LogProb
+		if s.job.LogProbs >= 0 {
+			certain := []sample.Scored{{Token: token}}
+			chance = &LogProb{Scored: certain[0], Likeliest: certain[:min(1, s.job.LogProbs)]}
+		}
+		more = append(more, e.add(s, token, chance))
+		return more[len(more)-1].Finish == ""
+	})
+	s.matching = before + e.config.Clock().Sub(began)
+	return more
+}
+
+// add appends a token to an answer, and returns what that adds.
+func (e *Engine) add(s *slot, token int32, chance *LogProb) (more Answer) {
 	s.tokens = append(s.tokens, token)
 	e.counts.answer.Add(1)
 	more.Tokens = len(s.tokens) - len(s.job.Prompt)
@@ -56,13 +84,13 @@ func (e *Engine) step(s *slot, at int) (more Answer, err error) {
 	switch {
 	case stopped:
 		more.Finish = Stop
-		return more, nil
+		return more
 	case ends:
 		more.Finish = Stop
 	case more.Tokens >= s.job.TokensMax:
 		more.Finish = Length
 	default:
-		return more, nil
+		return more
 	}
 	more.Reasoning += s.thought.flush()
 	if held := s.thought.beginAnswer(); s.job.Matcher == nil {
@@ -70,7 +98,7 @@ func (e *Engine) step(s *slot, at int) (more Answer, err error) {
 		more.Text += show
 	}
 	more.Text += s.text.flush()
-	return more, nil
+	return more
 }
 
 // show adds bytes to the answer, and returns what may be shown and whether a stop text ended it.

@@ -12,6 +12,7 @@ type sequence struct {
 	order  uint64 // grows with admission
 	todo   int    // tokens known but not computed: the prompt's rest, or the one token picked last
 	parked bool   // waits for room
+	waits  bool   // for tokens that another sequence computes
 }
 
 // part is a run of one sequence's next tokens in a batch. It is last when it leaves nothing to do, so that the next
@@ -26,7 +27,7 @@ type part struct {
 func plan(sequences []sequence, limit int) []part {
 	ready := make([]sequence, 0, len(sequences))
 	for _, s := range sequences {
-		if !s.parked && s.todo > 0 {
+		if !s.parked && !s.waits && s.todo > 0 {
 			ready = append(ready, s)
 		}
 	}
@@ -75,6 +76,31 @@ func shared(a, b []int32) int {
 		}
 	}
 	return n
+}
+
+// prefixMin is the fewest tokens that are worth taking from another slot, or waiting for.
+const prefixMin = 8
+
+// findPrefix returns a slot that has computed the first n tokens of the prompt in slot i; n is 0 if
+// that gains too little. wait is true if an older answer is going to compute more of them.
+func findPrefix(slots []slot, i int) (from, n int, wait bool) {
+	s := &slots[i]
+	prompt := s.job.Prompt[:len(s.job.Prompt)-1] // The scores after the last token may be needed.
+	if len(prompt) < s.fed+prefixMin {
+		return 0, 0, false
+	}
+	coming := 0
+	for k := range slots {
+		other := &slots[k]
+		same := shared(other.tokens, prompt)
+		if done := min(same, other.fed); done > n && done >= s.fed+prefixMin {
+			from, n = k, done
+		}
+		if other.job != nil && !other.parked && other.order < s.order {
+			coming = max(coming, same)
+		}
+	}
+	return from, n, coming >= max(n, s.fed)+prefixMin
 }
 
 // stepTime is how long a step should take at most. Cancelled requests end, new requests start and

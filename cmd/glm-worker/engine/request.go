@@ -132,11 +132,11 @@ func (s *Stream) look() (a Answer, ok bool, err error) {
 	return Answer{}, false, nil
 }
 
-// cached notes how much of the prompt was there already.
+// cached adds to the tokens of the prompt that were not computed for this answer.
 func (s *Stream) cached(tokens int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.next.TokensCached = tokens
+	s.next.TokensCached = min(s.next.TokensCached+tokens, s.next.TokensPrompt-1)
 }
 
 // add is the engine's side: more of the answer. It tells the reader, if it wants to know already.

@@ -13,8 +13,10 @@ const itemsMax = 1000
 
 // space is the white space between tokens of JSON. It is short, so that a model cannot lose itself in it.
 func (c *converter) space() ref {
-	return c.add("space", alt{seq{}, lit(" "), seq{lit("\n"), rep{of: class{{'\t', '\t'}, {' ', ' '}}, max: 12}}})
+	return c.add("space", alt{seq{}, lit(" "), seq{lit("\n"), indent}})
 }
+
+var indent = rep{of: class{{'\t', '\t'}, {' ', ' '}}, max: 12}
 
 func (c *converter) array(o *object, path string) (expr, error) {
 	low, _, err := count(o, "minItems", path, itemsMax)
@@ -99,7 +101,7 @@ func (c *converter) object(o *object, path string) (expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.braces(pairs, extra), nil
+	return c.braces(pairs, extra, path == "#"), nil
 }
 
 type pair struct {
@@ -124,7 +126,9 @@ func (c *converter) extra(o *object, names []string, path string) (expr, error) 
 }
 
 // braces writes the pairs in order, each needed one and any of the others, then extra ones.
-func (c *converter) braces(pairs []pair, extra expr) expr {
+// The outermost object closes in the style in which it opens, so the grammar forces the end of an
+// answer after its last value.
+func (c *converter) braces(pairs []pair, extra expr, outermost bool) expr {
 	comma := func(e expr) expr { return seq{lit(","), c.space(), e} }
 	// after(i): what may follow when some pair is there already and pairs[:i] are settled.
 	after := func(i int) []expr {
@@ -156,6 +160,12 @@ func (c *converter) braces(pairs []pair, extra expr) expr {
 	}
 	if empty && extra != nil {
 		first = append(first, seq(append([]expr{extra}, after(len(pairs))...)))
+	}
+	if outermost && !empty {
+		members := c.add("members", either(first))
+		return c.add("object", alt{
+			seq{lit("{"), members, lit("}")}, seq{lit("{ "), members, lit(" }")}, seq{lit("{\n"), indent, members, lit("\n}")},
+		})
 	}
 	body := seq{lit("{"), c.space()}
 	switch {

@@ -101,7 +101,8 @@ func TestAnyObject(t *testing.T) {
 func TestAccepts(t *testing.T) {
 	for _, c := range []struct{ schema, yes, no string }{
 		{`{"type":"object","properties":{"b":{"type":"integer"},"a":{"type":"string"}},"required":["a","b"],"additionalProperties":false}`,
-			`{"b":1,"a":"x"}|{"b": 1, "a": ""}|{` + "\n  " + `"b": -12,` + "\n  " + `"a": "ä\"\\"` + "\n" + `}`, `{"a":"x","b":1}|{"b":1}|{}|{"b":01,"a":""}|{"b":1,"a":"x","c":1}`},
+			`{"b":1,"a":"x"}|{"b": 1, "a": ""}|{` + "\n  " + `"b": -12,` + "\n  " + `"a": "ä\"\\"` + "\n" + `}`,
+			`{ "b":1,"a":"x"}|{"a":"x","b":1}|{"b":1}|{}|{"b":01,"a":""}|{"b":1,"a":"x","c":1}`},
 		{`{"type":"object","properties":{"a":{"const":1},"b":{"const":2},"c":{"const":3}},"required":["b"]}`,
 			`{"b":2}|{"a":1,"b":2}|{"b":2,"c":3}|{"a":1,"b":2,"c":3}`, `{}|{"a":1}|{"a":1,"c":3}|{,"b":2}|{"b":2,}`},
 		{`{"type":"object","properties":{"a":{"const":1},"b":{"const":2}}}`, `{}|{ }|{"a":1}|{"b":2}|{"a":1,"b":2}`, `{"b":2,"a":1}|{"a":1,}`},

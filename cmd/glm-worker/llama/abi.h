@@ -91,6 +91,7 @@ int32_t llama_model_desc(const struct llama_model *, char *buf, size_t size);
 uint64_t llama_model_n_params(const struct llama_model *);
 int32_t llama_model_n_ctx_train(const struct llama_model *);
 int32_t llama_model_n_embd(const struct llama_model *);
+int32_t llama_model_n_swa(const struct llama_model *);
 bool llama_model_is_recurrent(const struct llama_model *);
 bool llama_model_is_hybrid(const struct llama_model *);
 
@@ -114,6 +115,7 @@ uint32_t llama_n_ctx_seq(const struct llama_context *);
 struct llama_memory_i *llama_get_memory(const struct llama_context *);
 void llama_memory_clear(struct llama_memory_i *, bool data);
 bool llama_memory_seq_rm(struct llama_memory_i *, int32_t seq, int32_t p0, int32_t p1);
+void llama_memory_seq_cp(struct llama_memory_i *, int32_t from, int32_t to, int32_t p0, int32_t p1);
 struct llama_batch llama_batch_init(int32_t n_tokens, int32_t embd, int32_t n_seq_max);
 void llama_batch_free(struct llama_batch);
 void llama_set_n_threads(struct llama_context *, int32_t n_threads, int32_t n_threads_batch);
@@ -123,6 +125,7 @@ float *llama_get_embeddings_ith(struct llama_context *, int32_t i);
 float *llama_get_embeddings_seq(struct llama_context *, int32_t seq);
 
 struct llama_sampler *llama_sampler_init_grammar(const struct llama_vocab *, const char *grammar, const char *root);
+struct llama_sampler *llama_sampler_clone(const struct llama_sampler *);
 void llama_sampler_apply(struct llama_sampler *, llama_token_data_array *);
 void llama_sampler_accept(struct llama_sampler *, int32_t token);
 void llama_sampler_free(struct llama_sampler *);

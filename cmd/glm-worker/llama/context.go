@@ -23,10 +23,12 @@ import "C"
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"unsafe"
 
 	"github.com/open-autoglm/autoglm/cmd/glm-worker/engine"
+	"github.com/open-autoglm/autoglm/cmd/glm-worker/kernels"
 )
 
 // SlotsMax is the most sequences that llama.cpp decodes together.
@@ -34,6 +36,13 @@ const SlotsMax = 256
 
 // microBatchMax is the most tokens that llama.cpp computes at once. It sizes the compute buffer.
 const microBatchMax = 512
+
+// With one cache for all slots, a computation has a mask with 6 bytes for each of its tokens and
+// each cell of the cache. maskMax limits their product, down to sharedBatchMin tokens.
+const (
+	maskMax        = 8 << 20
+	sharedBatchMin = 64
+)
 
 // Shape is the size of a context.
 type Shape struct {
@@ -53,6 +62,7 @@ type Context struct {
 	batch    C.struct_llama_batch
 	width    int // values of an embedding
 	rows     columns
+	shares   bool // All slots use one cache, and can share its cells.
 }
 
 // columns are the batch's C arrays, seen from Go.
@@ -74,11 +84,20 @@ func (m *Model) NewContext(shape Shape) (*Context, error) {
 	shape.Batch = min(shape.Batch, shape.Slots*shape.Tokens) // llama.cpp lowers it to that, and aborts on a larger one
 	c := &Context{model: m, shape: shape, width: int(C.llama_model_n_embd(m.model))}
 	c.control = (*C.struct_control)(C.calloc(1, C.sizeof_struct_control))
+	if trained := m.ContextTrained(); shape.Tokens > trained {
+		slog.Warn("the context is longer than the model was trained for; long prompts get wrong answers",
+			"ctx", shape.Tokens, "trained", trained)
+	}
 	var err error
 	if m.embedding {
 		err = c.openEmbedder()
 	} else {
-		c.ctx, err = m.open(c.params(shape.Slots, shape.Slots*shape.Tokens, shape.Batch))
+		cells := shape.Slots * shape.Tokens
+		p := c.params(shape.Slots, cells, shape.Batch)
+		if c.shares = m.canShareCache() && max(shape.Slots, sharedBatchMin) <= maskMax/cells; c.shares {
+			p.kv_unified, p.n_ubatch = true, min(p.n_ubatch, C.uint32_t(maskMax/cells))
+		}
+		c.ctx, err = m.open(p)
 	}
 	if err != nil {
 		C.free(unsafe.Pointer(c.control))
@@ -96,6 +115,22 @@ func (m *Model) NewContext(shape Shape) (*Context, error) {
 	return c, nil
 }
 
+// canShareCache reports whether one cache can serve all slots. llama.cpp then computes any batch in
+// one pass over the weights. Otherwise it needs a pass for each group of equally long parts.
+func (m *Model) canShareCache() bool {
+	scaling := m.Meta("general.architecture") + ".rope.scaling."
+	switch {
+	case kernels.Name() == "": // The attention of ggml is slow with many hidden cells.
+	case bool(C.llama_model_is_recurrent(m.model) || C.llama_model_is_hybrid(m.model)): // A state has no prefixes.
+	case C.llama_model_n_swa(m.model) > 0: // Other slots would overwrite the cells before a sliding window.
+	case m.Meta(scaling+"original_context_length") != "" && m.Meta(scaling+"type") != "yarn":
+		// LongRoPE chooses its factors by the size of the cache.
+	default:
+		return true
+	}
+	return false
+}
+
 // params describes a context of llama.cpp with room for this many tokens in all sequences together.
 func (c *Context) params(sequences, tokens, batch int) C.struct_llama_context_params {
 	p := C.llama_context_default_params()
@@ -103,8 +138,8 @@ func (c *Context) params(sequences, tokens, batch int) C.struct_llama_context_pa
 	p.n_batch = C.uint32_t(batch)
 	p.n_ubatch = C.uint32_t(min(batch, microBatchMax))
 	p.n_seq_max = C.uint32_t(sequences)
-	// Every slot has its own cache, so that a sequence is computed the same whoever sits beside it. Where layers with a
-	// cache and layers with a state are mixed, llama.cpp would give each slot the room of all.
+	// Where layers with a cache and layers with a state are mixed, separate caches would each get
+	// the room of all.
 	p.kv_unified = C.llama_model_is_hybrid(c.model.model)
 	p.swa_full = true // else layers with a sliding window forget what Drop goes back to
 	p.no_perf = true
@@ -201,4 +236,13 @@ func (c *Context) Drop(slot, from int) (kept int) {
 		return 0
 	}
 	return from
+}
+
+// Shares implements engine.Backend.
+func (c *Context) Shares() bool { return c.shares }
+
+// Share implements engine.Backend. It copies nothing: the cells then belong to both slots.
+func (c *Context) Share(from, to, n int) {
+	c.Drop(to, 0)
+	C.llama_memory_seq_cp(C.llama_get_memory(c.ctx), C.int32_t(from), C.int32_t(to), 0, C.int32_t(n))
 }

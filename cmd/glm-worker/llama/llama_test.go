@@ -94,8 +94,8 @@ func TestTokenizeSurvivesHardTexts(t *testing.T) {
 }
 
 // The same tokens must give the same scores however they come: alone, beside others, or in pieces. Answers then do not
-// depend on neighbours, and a prompt's beginning may be reused. With llama.cpp's batch kernels "the same" is within the
-// rounding of their sums; built with GLM_EXACT=1 it is to the last bit.
+// depend on neighbours, and a prompt's beginning may be reused. "The same" is within the
+// rounding of sums.
 func TestScoresDoNotDependOnTheBatch(t *testing.T) {
 	m := loaded(t)
 	prompt := m.Tokenize("\n" + question)
@@ -128,17 +128,22 @@ func TestScoresDoNotDependOnTheBatch(t *testing.T) {
 
 	pieces.Drop(0, 3)
 	sameScores(t, alone, feed(t, pieces, 0, 3, prompt[3:]), "from the fourth token on")
+
+	if pieces.Shares() {
+		feed(t, pieces, 1, 0, m.Tokenize("something else"))
+		pieces.Share(0, 1, 5)
+		pieces.Drop(0, 2)
+		feed(t, pieces, 0, 2, m.Tokenize("another text that takes the free cells"))
+		sameScores(t, alone, feed(t, pieces, 1, 5, prompt[5:]), "with the beginning of another slot")
+	}
 }
 
-// sameScores allows for rounding, unless the build has none: a fiftieth of the spread between the best and the
+// sameScores allows for rounding: a fiftieth of the spread between the best and the
 // second best of a clear answer.
 func sameScores(t *testing.T, want, got []float32, how string) {
 	t.Helper()
 	require.Len(t, got, len(want), how)
-	allowed := 0.05
-	if os.Getenv("GLM_EXACT") != "" {
-		allowed = 0
-	}
+	const allowed = 0.05
 	best, bestGot := 0, 0
 	for i := range want {
 		require.LessOrEqual(t, math.Abs(float64(want[i]-got[i])), allowed, "%s: token %d", how, i)
@@ -348,8 +353,8 @@ func TestShortContextIsNoWarning(t *testing.T) {
 	var log strings.Builder
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
-	opened(t, m, Shape{Slots: 1, Tokens: m.ContextTrained() / 2, Batch: 64, Threads: 1})
-	require.NotContains(t, log.String(), "n_ctx_train")
+	opened(t, m, Shape{Slots: 4, Tokens: m.ContextTrained() / 2, Batch: 64, Threads: 1})
+	require.NotContains(t, log.String(), "train")
 	opened(t, m, Shape{Slots: 1, Tokens: m.ContextTrained() * 2, Batch: 64, Threads: 1})
-	require.Contains(t, log.String(), "n_ctx_train", "a context above the model's own gives wrong answers")
+	require.Contains(t, log.String(), "trained for", "a context above the model's own gives wrong answers")
 }

@@ -20,9 +20,9 @@ const (
 	levelError = 4
 )
 
-// shortContext is part of llama.cpp's warning that the context is shorter than the model's own. The
-// node plans such a context for most models.
-const shortContext = ") < n_ctx_train ("
+// otherContext is part of llama.cpp's warnings that the context differs from the model's own. They
+// count the room of all slots in a shared cache, so NewContext has its own warning.
+const otherContext = " n_ctx_train ("
 
 // lastError keeps the newest error line: llama.cpp returns only a null pointer and logs the reason.
 var lastError atomic.Pointer[string]
@@ -33,7 +33,7 @@ func glmLog(level C.int, text *C.char, _ unsafe.Pointer) {
 		return
 	}
 	line := strings.TrimSpace(C.GoString(text))
-	if line == "" || strings.Contains(line, shortContext) {
+	if line == "" || strings.Contains(line, otherContext) {
 		return
 	}
 	if level == levelError {

@@ -6,7 +6,6 @@ import "C"
 
 import (
 	"errors"
-	"math"
 	"strings"
 	"unsafe"
 
@@ -16,9 +15,8 @@ import (
 // Matcher follows one answer through a grammar. One owner at a time; Close frees it.
 type Matcher struct {
 	sampler *C.struct_llama_sampler
-	one     *C.llama_token_data_array // a candidate alone, in C memory: cgo forbids C to keep Go pointers in structs
-	all     *C.llama_token_data_array // the whole vocabulary, made when first needed
-	size    int
+	array   *C.llama_token_data_array // in C memory: cgo forbids C to keep Go pointers in structs
+	room    int                       // of array
 }
 
 // NewGrammar parses a GBNF grammar whose start is the rule "root".
@@ -33,38 +31,50 @@ func (m *Model) NewGrammar(gbnf string) (engine.Matcher, error) {
 	if sampler == nil {
 		return nil, errors.New("llama.grammar: the grammar does not parse or is left recursive")
 	}
-	return &Matcher{sampler: sampler, one: candidates(1), size: m.size}, nil
+	return &Matcher{sampler: sampler}, nil
 }
 
-func candidates(n int) *C.llama_token_data_array {
-	a := (*C.llama_token_data_array)(C.calloc(1, C.size_t(unsafe.Sizeof(C.llama_token_data_array{}))))
-	a.data = (*C.llama_token_data)(C.calloc(C.size_t(n), C.size_t(unsafe.Sizeof(C.llama_token_data{}))))
-	a.size = C.size_t(n)
-	return a
+// Clone implements engine.Matcher.
+func (g *Matcher) Clone() engine.Matcher { return &Matcher{sampler: C.llama_sampler_clone(g.sampler)} }
+
+// judge returns n candidates. Those that the grammar refuses have the score minus infinity.
+func (g *Matcher) judge(n int, token func(i int) int32) []C.llama_token_data {
+	if g.array == nil {
+		g.array = (*C.llama_token_data_array)(C.calloc(1, C.sizeof_llama_token_data_array))
+	}
+	if n > g.room {
+		C.free(unsafe.Pointer(g.array.data))
+		g.array.data, g.room = (*C.llama_token_data)(C.malloc(C.size_t(n)*C.sizeof_llama_token_data)), n
+	}
+	g.array.size, g.array.selected, g.array.sorted = C.size_t(n), -1, false
+	data := unsafe.Slice(g.array.data, n)
+	for i := range data {
+		data[i] = C.llama_token_data{id: C.int32_t(token(i))}
+	}
+	C.llama_sampler_apply(g.sampler, g.array)
+	return data
 }
 
 // Allows says whether the answer may go on with this token. For an end token: whether it may end here.
 func (g *Matcher) Allows(token int32) bool {
-	*g.one.data = C.llama_token_data{id: C.int32_t(token)}
-	g.one.size, g.one.selected = 1, -1
-	C.llama_sampler_apply(g.sampler, g.one)
-	return !math.IsInf(float64(g.one.data.logit), -1)
+	return g.judge(1, func(int) int32 { return token })[0].logit == 0
+}
+
+// Allowed implements engine.Matcher.
+func (g *Matcher) Allowed(tokens []int32) (allowed []int32) {
+	for _, c := range g.judge(len(tokens), func(i int) int32 { return tokens[i] }) {
+		if c.logit == 0 {
+			allowed = append(allowed, int32(c.id))
+		}
+	}
+	return allowed
 }
 
 // Mask puts every score whose token is not allowed to minus infinity. It walks the whole vocabulary, so callers try
 // Allows on their choice first.
 func (g *Matcher) Mask(logits []float32) {
-	if g.all == nil {
-		g.all = candidates(g.size)
-	}
-	g.all.size, g.all.selected, g.all.sorted = C.size_t(g.size), -1, false
-	data := unsafe.Slice(g.all.data, g.size)
-	for i := range data {
-		data[i] = C.llama_token_data{id: C.int32_t(i), logit: C.float(logits[i])}
-	}
-	C.llama_sampler_apply(g.sampler, g.all)
-	for i := range data {
-		logits[i] = float32(data[i].logit)
+	for i, c := range g.judge(len(logits), func(i int) int32 { return int32(i) }) {
+		logits[i] += float32(c.logit)
 	}
 }
 
@@ -77,11 +87,9 @@ func (g *Matcher) Close() {
 		return
 	}
 	C.llama_sampler_free(g.sampler)
-	for _, a := range []*C.llama_token_data_array{g.one, g.all} {
-		if a != nil {
-			C.free(unsafe.Pointer(a.data))
-			C.free(unsafe.Pointer(a))
-		}
+	if g.array != nil {
+		C.free(unsafe.Pointer(g.array.data))
+		C.free(unsafe.Pointer(g.array))
 	}
 	g.sampler = nil
 }

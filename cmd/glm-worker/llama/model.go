@@ -46,7 +46,7 @@ func Load(path string) (*Model, error) {
 	defer C.free(unsafe.Pointer(name))
 	params := C.llama_model_default_params()
 	params.n_gpu_layers = 0 // this build has no GPU code
-	// Repacked weights use other kernels for one row than for several, so an answer would depend on its neighbours.
+	// Repacked weights would be a second copy in each worker. The kernels read the mapped file.
 	params.use_extra_bufts = false
 	model := C.llama_model_load_from_file(name, params)
 	if model == nil {
@@ -157,7 +157,7 @@ func (m *Model) ContextTrained() int { return int(C.llama_model_n_ctx_train(m.mo
 // Vocab copies the vocabulary to Go, so that the decode loop asks C++ for nothing but logits. extraEnds are texts of
 // tokens that end an answer besides those the file marks: a role token opens someone else's turn.
 func (m *Model) Vocab(extraEnds ...string) engine.Vocab {
-	v := engine.Vocab{Pieces: make([]string, m.size), Kinds: make([]engine.Kind, m.size), End: m.eog}
+	v := engine.Vocab{Pieces: make([]string, m.size), Kinds: make([]engine.Kind, m.size), End: m.eog, Tokenize: m.Tokenize}
 	const special = C.LLAMA_TOKEN_ATTR_CONTROL | C.LLAMA_TOKEN_ATTR_UNUSED | C.LLAMA_TOKEN_ATTR_UNKNOWN
 	for id := range int32(m.size) {
 		switch {

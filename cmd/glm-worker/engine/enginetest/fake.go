@@ -35,6 +35,7 @@ type Model struct {
 	Room      int                              // tokens that fit in the cache together; 0 is no limit
 	Before    func(batch []engine.Token) error // called before each Decode
 	Recurrent bool                             // Drop forgets the whole slot
+	Sharing   bool                             // the result of Shares
 
 	Script      []int32                     // if set, this is the output for every prompt
 	BeforeEmbed func(texts [][]int32) error // called before each Embed
@@ -171,6 +172,16 @@ func (m *Model) Drop(slot, from int) (kept int) {
 	return from
 }
 
+// Shares implements engine.Backend.
+func (m *Model) Shares() bool { return m.Sharing }
+
+// Share implements engine.Backend.
+func (m *Model) Share(from, to, n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cache[int32(to)] = slices.Clone(slices.Clip(m.cache[int32(from)])[:n])
+}
+
 // Embed returns the length and the first token of each text, at length 1.
 func (m *Model) Embed(texts [][]int32) (vectors [][]float32, err error) {
 	if m.BeforeEmbed != nil {
@@ -223,6 +234,14 @@ func (l *Literal) Allows(token int32) bool {
 	}
 	return token == int32(l.Text[0])
 }
+
+// Allowed implements engine.Matcher.
+func (l *Literal) Allowed(tokens []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(tokens), func(t int32) bool { return !l.Allows(t) })
+}
+
+// Clone implements engine.Matcher.
+func (l *Literal) Clone() engine.Matcher { return &Literal{Text: l.Text} }
 
 // Mask implements engine.Matcher.
 func (l *Literal) Mask(logits []float32) {
