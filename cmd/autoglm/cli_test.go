@@ -223,7 +223,7 @@ func TestDemoWithEcho(t *testing.T) {
 	out.Reset()
 	app.Output = "table"
 	require.NoError(t, trial.Run(t.Context(), app, trial.Options{Config: echoConfig(t), Alone: 1, Log: slog.New(slog.DiscardHandler)}))
-	require.Contains(t, out.String(), "one worker, one request at a time")
+	require.Contains(t, out.String(), "of 1 answers are the same with one request at a time")
 }
 
 func TestWaitSet(t *testing.T) {

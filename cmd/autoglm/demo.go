@@ -17,7 +17,7 @@ func newDemo(app *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "demo", Short: "Run a demonstration with the shipped model and tasks", Args: cobra.NoArgs,
 		Long: "Starts a temporary node, submits the shipped data-cleaning tasks to the embedded engine and compares the answers with the correct\n" +
-			"ones. Then it sends the same tasks to one engine, one request at a time, to compare the speed.\n" +
+			"ones. Then it sends the same tasks to one engine, one request at a time, and compares those answers too.\n" +
 			"With --nodes 3, it starts a local cluster instead, kills one node with SIGKILL while tasks run, restarts it, and checks that each task\n" +
 			"was answered once.\n" +
 			"The exit code is 0 if all tasks completed.",

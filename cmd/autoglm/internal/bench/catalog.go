@@ -17,6 +17,7 @@ const (
 	StartLatency = "start-latency"
 	Utilisation  = "utilisation"
 	Prefixes     = "prefixes"
+	Batching     = "batching"
 	Large        = "large"
 	Tenants      = "tenants"
 	Waiting      = "waiting"
@@ -65,6 +66,7 @@ var catalog = []benchmark{
 	{StartLatency, "time from submit to start at a steady rate, from the tasks' histories", anyNodes},
 	{Utilisation, "answers per second through the node, compared with direct requests to the same engine", anyNodes},
 	{Prefixes, "the shipped model with many long instructions: the gain from batch.prefix_affinity", askedFor},
+	{Batching, "the embedded engine with --model: free text, a choice and a table job, beside the engine at --peer", askedFor},
 	{Large, "tasks with large prompts, and their effect on another client that submits small ones", anyNodes},
 	{Tenants, "thirty tenants share an engine: the effect of one with a backlog and one with large prompts on the other 28", named},
 	{Waiting, "a backlog of waiting tasks: memory, restart time, submits and lists", anyNodes},

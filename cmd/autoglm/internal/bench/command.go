@@ -55,6 +55,8 @@ func NewCommand(opts ...Option) *cobra.Command {
 	f.DurationVar(&r.o.latency, "engine-latency", 50*time.Millisecond, "time that the fixed engine needs for an answer")
 	f.StringVar(&r.o.prompts, "prompts", "", "JSONL `file` with the prompts for an engine other than fixed (default: the shipped tasks)")
 	f.IntVar(&r.o.answer, "answer-tokens", 0, "`tokens` in each answer of such an engine (it must support ignore_eos); 0: no fixed number")
+	f.StringVar(&r.o.model, "model", "", "`model` for batching, as for serve (default: the shipped model)")
+	f.StringVar(&r.o.peer, "peer", "", "`URL` of another engine with the same model, such as llama-server, for batching")
 	f.IntVar(&r.o.waiting, "waiting", 100_000, "`number` of waiting tasks for waiting")
 	f.IntVar(&r.o.large, "large-tasks", 2000, "`number` of tasks for large")
 	f.IntVar(&r.o.promptBytes, "prompt-bytes", 100_000, "`size` of each prompt for large")

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
@@ -26,6 +28,8 @@ type options struct {
 	latency     time.Duration // of the fixed engine
 	prompts     string        // file of what an engine that is not fixed is asked
 	answer      int           // tokens of an answer of such an engine; 0: as it comes
+	model       string        // of batching; empty: that of the settings
+	peer        string        // URL of the engine that batching compares with
 	waiting     int           // tasks of waiting
 	large       int           // tasks of large
 	promptBytes int           // of each of them
@@ -60,6 +64,10 @@ func (o *options) validate() error {
 		return cli.Usage("--rate %g and --rate-time %v: this is more than 1,000,000 tasks; use lower values", o.rate, o.rateTime)
 	case o.engine != engineFixed && o.engine != engineEmbedded && !isURL(o.engine):
 		return cli.Usage("--engine is %q: use %s, %s or the URL of an engine with an OpenAI-compatible API", o.engine, engineFixed, engineEmbedded)
+	case o.peer != "" && !strings.HasPrefix(o.peer, "http://") && !strings.HasPrefix(o.peer, "https://"):
+		return cli.Usage("--peer is %q: use the URL of an engine, like http://127.0.0.1:8081", o.peer)
+	case (o.peer != "" || o.model != "") && !slices.Contains(o.only, Batching):
+		return cli.Usage("--peer and --model work only with --only %s", Batching)
 	case o.latency < time.Millisecond:
 		return cli.Usage("--engine-latency is %v: use at least 1ms", o.latency)
 	case o.answer < 0 || o.answer > 1<<20:
@@ -110,6 +118,8 @@ func (r *runner) body(name string) func(ctx context.Context, dir string) ([]read
 		return r.utilisationBench
 	case Prefixes:
 		return r.prefixesBench
+	case Batching:
+		return r.batchingBench
 	case Large:
 		return r.largeBench
 	case Tenants:

@@ -143,14 +143,10 @@ func (r *report) print(app *cli.App, o Options) error {
 	}
 	fmt.Fprint(app.Out, "\nLATENCY: from submit to completion, including waiting, because all tasks are submitted at once. RUN: time in the\n"+
 		"engine, next to other tasks. ALONE: the same engine with one request at a time.\n\n")
-	sum := cli.NewTable("", "TASKS>", "SECONDS>", "TASKS/MIN>")
-	sum.Row("through the node, durable and batched", r.Tasks, fmt.Sprintf("%.2f", r.Seconds), fmt.Sprintf("%.0f", r.PerMinute))
-	sum.Row("one worker, one request at a time", r.Alone, fmt.Sprintf("%.2f", r.AloneSeconds), fmt.Sprintf("%.0f", r.AlonePerMinute))
-	if err := sum.Write(app.Out); err != nil {
-		return err
-	}
-	fmt.Fprintf(app.Out, "\n%d of %d completed, %d correct (%.1f %%), %.1f times as fast as one at a time; %d of %d answers are the same in both runs.\n",
-		r.Completed, r.Tasks, r.Right, 100*float64(r.Right)/float64(r.Tasks), r.SpeedUp, r.SameAnswers, r.Alone)
+	// The shipped model is so small that its rate says nothing about batching.
+	fmt.Fprintf(app.Out, "%d of %d completed in %.1f s, %d correct (%.1f %%); %d of %d answers are the same with one request at a time.\n",
+		r.Completed, r.Tasks, r.Seconds, r.Right, 100*float64(r.Right)/float64(r.Tasks), r.SameAnswers, r.Alone)
+	fmt.Fprintln(app.Out, "To measure what batching gains with a real model: autoglm bench --only batching --model OWNER/REPO")
 	if o.Out != "" {
 		fmt.Fprintf(app.Out, "The tasks and answers are in %s.\n", o.Out)
 	}
