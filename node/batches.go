@@ -52,11 +52,17 @@ func (n *Node) openBulk() error {
 			return member.VersionGate(n.svc.members(), member.LevelTables, "a table in a batch")
 		},
 		Budgets: func() error { return member.VersionGate(n.svc.members(), member.LevelBudgets, "a budget of a batch") },
+		Edits:   n.editGate,
 
 		Now: n.now, Log: n.log,
 	})
 	n.files.Outputs(n.batches)
 	return nil
+}
+
+// editGate refuses a change of a job or a schedule while a node does not know it.
+func (n *Node) editGate(what string) error {
+	return member.VersionGate(n.svc.members(), member.LevelEdits, what)
 }
 
 // engineModel is what the table jobs of other nodes need to know about an engine.

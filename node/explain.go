@@ -51,7 +51,7 @@ func (s *service) Explain(ctx context.Context, id string) (x api.Explained, err 
 		scene.Ahead = s.ahead(ctx, whole, &r)
 		scene.Quota = s.quotaOf(ctx, tenant.Of(whole), r.Spec.PriorityOr())
 	}
-	return api.Explained{Record: &r, Steps: steps, Why: explain.Explain(scene)}, nil
+	return api.Explained{Record: &r, Steps: steps, Why: s.explainScene(ctx, scene)}, nil
 }
 
 // subtaskReads bounds the search for an open subtask.

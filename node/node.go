@@ -435,7 +435,7 @@ func (n *Node) open() error {
 	defer n.applying.Unlock()
 	n.api, err = api.New(n.svc, api.WithFront(n.front), api.WithLimits(n.settings().HTTP.Limits), api.WithLogger(n.log), api.WithTracer(n.tracer), api.WithHosts(n.cfg.HTTP.AllowedHosts...), api.WithActors(outside), api.WithAccess(n.access()),
 		api.WithOpenAI(openai.Deps{Completions: n.svc, Started: n.svc.started, Files: tenantFiles{n.files},
-			Batches: tenantBatches{n.batches}, Capped: n.svc.ownHold, Recipe: n.recipes.Table}),
+			Batches: tenantBatches{n.batches, n.batchWritten}, Capped: n.svc.ownHold, WhyStalled: n.whyStalled, Recipe: n.recipes.Table}),
 		api.WithRecipes(n.recipes), api.WithCollections(n.collections),
 		api.WithNodes(n.nodes), api.WithBackups(n.backups),
 		api.WithUsage(api.Usage{Report: n.sys.Usage.Report, Now: n.now}),

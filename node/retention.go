@@ -7,6 +7,7 @@ import (
 
 	"github.com/open-autoglm/autoglm/actors/admin/apikey"
 	"github.com/open-autoglm/autoglm/actors/admin/retention"
+	"github.com/open-autoglm/autoglm/actors/batch"
 	"github.com/open-autoglm/autoglm/actors/taskservice"
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -60,6 +61,15 @@ func (n *Node) sinkMarks(ctx context.Context) ([]retention.Mark, error) {
 		marks = append(marks, retention.Mark{Tenant: tenant.Of(id), Last: cur})
 	}
 	return marks, nil
+}
+
+// batchWritten refuses to delete a batch whose lines a sink still needs.
+func (n *Node) batchWritten(ctx context.Context, id string, s *batch.State) error {
+	marks, err := n.sinkMarks(ctx)
+	if err != nil {
+		return err
+	}
+	return n.sweeper.Written(ctx, id, s, marks)
 }
 
 // deleteUnused deletes a file, by its whole id, that no batch reads.

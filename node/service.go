@@ -16,6 +16,7 @@ import (
 	"github.com/open-autoglm/autoglm/actors/tenant"
 	"github.com/open-autoglm/autoglm/cluster"
 	"github.com/open-autoglm/autoglm/node/api"
+	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/engines"
 	"github.com/open-autoglm/autoglm/node/member"
 	"github.com/open-autoglm/autoglm/persistence"
@@ -45,6 +46,9 @@ type service struct {
 	now      func() time.Time
 	shared   func() map[string]string    // config.Config.Shared
 	expiry   func() map[string]time.Time // of certificates
+
+	engineTable func(context.Context) (wire.Engines, error) // of all nodes
+	shipped     string                                      // name of the shipped model
 }
 
 // Status gathers what the parts say.
@@ -91,8 +95,43 @@ func (s *service) Status(ctx context.Context) api.Status {
 		st.Capped = append(st.Capped, h.Text)
 	}
 	st.Engines = s.engines()
+	st.ShippedOnly = s.shippedOnly(ctx, st.Engines)
+	if s.known != nil && seesCluster(ctx) {
+		for _, m := range s.known() {
+			if m.Alive || !m.Leaving { // A node that was drained and stopped is not missing.
+				st.Nodes = append(st.Nodes, api.Member{Member: m.Member, Alive: m.Alive})
+			}
+		}
+	}
 	return st
 }
+
+// shippedOnly reports whether the shipped model is the only one for chat completions. Other nodes
+// are asked only if the engines of this one do not decide it.
+func (s *service) shippedOnly(ctx context.Context, own []api.EngineStatus) bool {
+	shipped := false
+	other := func(e api.EngineStatus) bool {
+		is := slices.Contains(e.Models, s.shipped)
+		shipped = shipped || is
+		return !is && slices.Contains(e.Endpoints, task.EndpointChat)
+	}
+	if s.shipped == "" || slices.ContainsFunc(own, other) {
+		return false
+	}
+	if alive := s.sys.Router.Alive(); len(alive) > 1 {
+		ctx, cancel := context.WithTimeout(ctx, shippedWithin)
+		defer cancel()
+		for _, t := range s.ask(ctx, alive) {
+			if slices.ContainsFunc(t.Engines, other) {
+				return false
+			}
+		}
+	}
+	return shipped
+}
+
+// shippedWithin bounds what a node that does not answer adds to the time of a status.
+const shippedWithin = 500 * time.Millisecond
 
 // Ready tells whether every shard has an owner that this node can name, and the replicas here have caught up once, and what is missing.
 func (s *service) Ready() (bool, string) {
@@ -235,6 +274,7 @@ func (n *Node) openTasks() {
 		o.DataURL = n.fetcher.Admit
 	}
 	s.Service = taskservice.New(o)
+	s.engineTable, s.shipped = n.table.EngineTable, n.shipped.Name
 	s.overview.View = s.view
 	n.svc = s
 }

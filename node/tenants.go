@@ -57,7 +57,10 @@ func (t tenantFiles) CancelUpload(ctx context.Context, id string) (file.UploadIn
 }
 
 // tenantBatches is the batches for clients, in the same way.
-type tenantBatches struct{ all *batch.Batches }
+type tenantBatches struct {
+	all       *batch.Batches
+	mayDelete func(ctx context.Context, id string, s *batch.State) error
+}
 
 // Create makes a batch.
 func (t tenantBatches) Create(ctx context.Context, id string, h *batch.Header) (batch.State, error) {
@@ -77,6 +80,39 @@ func (t tenantBatches) List(ctx context.Context, after string, limit int) ([]bat
 		after = tenant.Own(ctx, after)
 	}
 	return t.all.List(ctx, after, limit)
+}
+
+// ListLatest returns the tenant's batches, and of each job only the newest run.
+func (t tenantBatches) ListLatest(ctx context.Context, after string, limit int) ([]batch.Item, bool, error) {
+	if after != "" {
+		after = tenant.Own(ctx, after)
+	}
+	return t.all.ListLatest(ctx, after, limit)
+}
+
+// Newest returns the newest run of a job.
+func (t tenantBatches) Newest(ctx context.Context, id string) (batch.Item, error) {
+	return t.all.Newest(ctx, tenant.Own(ctx, id))
+}
+
+// Rename names a batch or a job.
+func (t tenantBatches) Rename(ctx context.Context, id, name string) (batch.Item, error) {
+	return t.all.Rename(ctx, tenant.Own(ctx, id), name)
+}
+
+// Delete deletes a batch or a job.
+func (t tenantBatches) Delete(ctx context.Context, id string) error {
+	return t.all.Delete(ctx, tenant.Own(ctx, id), t.mayDelete)
+}
+
+// CountRows counts the rows of batches that another method has returned.
+func (t tenantBatches) CountRows(ctx context.Context, items []batch.Item) []*batch.RowCounts {
+	return t.all.CountRows(ctx, items)
+}
+
+// Filename returns the name of the input of a batch that another method has returned.
+func (t tenantBatches) Filename(ctx context.Context, s *batch.State) string {
+	return t.all.Filename(ctx, s)
 }
 
 // Say tells a batch something.
@@ -102,6 +138,11 @@ func (t tenantBatches) Preview(ctx context.Context, file string, rows int, read 
 // Rows returns a page of the table of a batch.
 func (t tenantBatches) Rows(ctx context.Context, id string, query batch.RowQuery) (*batch.RowPage, error) {
 	return t.all.Rows(ctx, tenant.Own(ctx, id), query)
+}
+
+// FileRows returns a page of an uploaded table.
+func (t tenantBatches) FileRows(ctx context.Context, file string, read tablefile.Options, query batch.RowQuery) (*batch.RowPage, error) {
+	return t.all.FileRows(ctx, tenant.Own(ctx, file), read, query)
 }
 
 func (t tenantBatches) Evaluate(ctx context.Context, ids []string, query batch.EvaluationQuery) (*batch.Evaluation, error) {

@@ -111,7 +111,9 @@ func (t *Table) checkDependent(q *columns.Questions, g *columns.Graph) error {
 
 // asksSomeRows reports whether the table is a preview, a sample or an evaluation. The model answers
 // all of their questions.
-func (t *Table) asksSomeRows() bool { return t.Rows > 0 || t.Sample > 0 || t.Evaluate != nil }
+func (t *Table) asksSomeRows() bool {
+	return t.Rows > 0 || t.Sample > 0 || len(t.RowNumbers) > 0 || t.Evaluate != nil
+}
 
 // checkHelpers refuses a table whose first model or embedding model is not served. It returns the
 // embedding model of the job, or "".

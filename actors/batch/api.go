@@ -64,6 +64,9 @@ func (h *Header) Validate() (err error) {
 	case h.Priority != nil && !h.Priority.Valid():
 		return h.Priority.Check()
 	}
+	if err := checkName(h.Name); err != nil {
+		return err
+	}
 	if h.Table != nil {
 		if _, err := h.Table.questions(); err != nil {
 			return err
@@ -181,6 +184,9 @@ func (b *Batches) List(ctx context.Context, after string, limit int) (page []Ite
 	}
 	for _, id := range ids {
 		s, err := b.Get(ctx, id)
+		if fault.KindOf(err) == fault.NotFound { // It was just deleted.
+			continue
+		}
 		if err != nil {
 			return nil, false, err
 		}
@@ -234,12 +240,15 @@ type Again struct {
 	Window   string
 	Priority *task.Priority
 	Budget   string
+	Table    *Table // only for a job
+
+	renew []string // first columns of the questions that are asked again
 }
 
 // apply changes the header of a retry, and validates it.
 func (a Again) apply(h *Header) error {
 	h.Window, h.Priority = cmp.Or(a.Window, h.Window), cmp.Or(a.Priority, h.Priority)
-	h.Budget = cmp.Or(a.Budget, h.Budget)
+	h.Budget, h.Table = cmp.Or(a.Budget, h.Budget), cmp.Or(a.Table, h.Table)
 	return h.Validate()
 }
 
@@ -254,6 +263,10 @@ func (b *Batches) Retry(ctx context.Context, id, of string, again Again) (Item, 
 	old, err := b.Get(ctx, of)
 	if err == nil && old.Header.Job != nil {
 		return b.retryJob(ctx, id, of, again)
+	}
+	if err == nil && again.Table != nil {
+		return Item{}, fault.New(fault.Invalid, "bulk.retry", "table", "is set, but the batch is no job, so its questions cannot change").
+			WithRemedy(`create a batch with "reuse": true in its table`)
 	}
 	s, err := b.retryLines(ctx, id, of, again)
 	return Item{id, s}, err
@@ -283,7 +296,7 @@ func (b *Batches) retryLines(ctx context.Context, id, of string, again Again) (S
 		return State{}, err
 	}
 	h := *old.Header
-	h.RetryOf, h.Budget = of, old.Budget
+	h.RetryOf, h.Budget, h.Name = of, old.Budget, old.Name
 	if err := again.apply(&h); err != nil { // before a file is made of it
 		return State{}, err
 	}

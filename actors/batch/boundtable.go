@@ -161,6 +161,12 @@ func (o *Options) newPlanner(ctx context.Context, h *Header, why purpose, goOn f
 	if err != nil {
 		return nil, err
 	}
+	if len(h.Table.RowNumbers) > 0 {
+		p.sample = map[uint64]bool{}
+		for _, number := range h.Table.RowNumbers {
+			p.sample[number] = true
+		}
+	}
 	p.seen = newSeen(o.Dir, uniqueMax)
 	return p, nil
 }

@@ -55,7 +55,7 @@ func (c *children) acquire(ctx context.Context, key childKey) (release func(), e
 	if !key.expansion {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, childWait,
-			fault.New(fault.Overloaded, "bulk.table", "", "the node reads too many XLSX and Parquet files at once").
+			fault.New(fault.Overloaded, "bulk.table", "", "the node reads too many tables at once").
 				WithRemedy("try again later, or read fewer tables at once"))
 		defer cancel()
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // parquetOfCities returns a Parquet file with the column City.
-func parquetOfCities(t *testing.T) string {
+func parquetOfCities(t testing.TB) string {
 	var b strings.Builder
 	w, err := tablefile.Create(&b, tablefile.Parquet, &tablefile.Source{}, []string{"City"}, nil, tablefile.WriterOptions{})
 	require.NoError(t, err)

@@ -24,7 +24,7 @@ const (
 // Correction sets a cell of a job, or asks for it again. It applies to all cells with the same
 // question.
 type Correction struct {
-	Row      uint64  `json:"row" minimum:"1" doc:"Number of the row, as GET /v1/batches/{id}/rows shows it."`
+	Row      uint64  `json:"row,omitempty" required:"false" minimum:"1" doc:"Number of the row. Without it, ask_again is for all rows."`
 	Column   string  `json:"column" doc:"A column that a question fills."`
 	Value    *string `json:"value,omitempty" required:"false" doc:"The right value. It has precedence over every model, also in later jobs."`
 	Example  bool    `json:"example,omitempty" required:"false" doc:"Show the value to the model as an example. The other rows are asked again."`
@@ -62,6 +62,10 @@ func (b *Batches) Correct(ctx context.Context, id string, corrections []Correcti
 		return Item{}, fault.New(fault.Conflict, "bulk.correct", id, "the table has not been read yet").
 			WithRemedy("try again when it has rows")
 	}
+	renew, err := x.renewedColumns(corrections, start)
+	if err != nil {
+		return Item{}, err
+	}
 	cells, err := x.correctedCells(corrections)
 	if err != nil {
 		return Item{}, err
@@ -79,7 +83,31 @@ func (b *Batches) Correct(ctx context.Context, id string, corrections []Correcti
 	if err != nil || !start {
 		return newest, err
 	}
-	return b.nextRun(ctx, newest, "", Again{})
+	return b.nextRun(ctx, newest, "", Again{renew: renew})
+}
+
+// wholeColumn reports whether a change asks all rows of a column again.
+func (c *Correction) wholeColumn() bool { return c.Row == 0 && c.AskAgain }
+
+// renewedColumns returns the first column of each question that is asked again for all rows.
+func (x *answered) renewedColumns(corrections []Correction, start bool) (names []string, err error) {
+	for i, c := range corrections {
+		if !c.wholeColumn() {
+			continue
+		}
+		in, err := x.q.Find(nil, c.Column)
+		if err != nil {
+			return nil, withKey(err, fmt.Sprintf("cells[%d].column", i))
+		}
+		names = append(names, x.q.Asks[in.Ask].Columns[0].Name)
+	}
+	switch {
+	case len(names) == 0:
+		return nil, nil
+	case !start:
+		return nil, fault.New(fault.Invalid, "bulk.correct", "start", "is false, but a whole column is asked again: leave it out")
+	}
+	return names, x.b.o.admitEdit("asking a whole column again")
 }
 
 // correctedCells finds the question of each corrected cell.
@@ -91,6 +119,8 @@ func (x *answered) correctedCells(corrections []Correction) (cells []*correctedC
 			return nil, fault.New(fault.Invalid, "bulk.correct", key, "needs either value or ask_again")
 		case c.Value != nil && len(*c.Value) > valueMax:
 			return nil, fault.New(fault.Invalid, "bulk.correct", key+".value", "has %d bytes; the limit is %d", len(*c.Value), valueMax)
+		case c.wholeColumn():
+			continue
 		}
 		in, err := x.q.Find(nil, c.Column)
 		if err != nil {
@@ -146,18 +176,11 @@ func (x *answered) questionOf(number uint64, ask int) (*correctedCell, error) {
 	if err != nil {
 		return nil, err
 	}
-	var values []columns.Value
-	for _, in := range x.plan.Inputs[ask] {
-		if in.Ask >= 0 {
-			if row.answers[in.Ask].known = answers[0][in.Ask]; cellState(answers[0][in.Ask]) == StatePending {
-				return nil, fault.New(fault.Conflict, "bulk.correct", "", "the cell in row %d needs an answer that is still pending",
-					number).
-					WithRemedy("wait for the column %q", x.q.Asks[in.Ask].Columns[in.Column].Name)
-			}
-		}
-		values = append(values, row.value(x.q, in))
+	text, instead, pending := x.promptOf(x.plan.Inputs[ask], ask, row, answers[0])
+	if pending != nil {
+		return nil, fault.New(fault.Conflict, "bulk.correct", "", "the cell in row %d needs an answer that is still pending", number).
+			WithRemedy("wait for the column %q", x.q.Asks[pending.Ask].Columns[pending.Column].Name)
 	}
-	text, instead := x.q.Prompt(ask, values, new(int))
 	if text == "" {
 		why := instead.Failure
 		if instead.Skipped {
@@ -185,14 +208,17 @@ func (b *Batches) storeCorrections(ctx context.Context, cache *jobCache, cells [
 			ids, entries = append(ids, cache.answerID(c.ask, cache.model(c.ask), c.prompt)), append(entries, nil)
 			continue
 		}
+		var replaced []string
 		if earlier[i] != nil { // The run that shows it may not have begun.
-			c.answer = cachedAnswer(earlier[i])
+			c.answer, replaced = cachedAnswer(earlier[i]), earlier[i].Replaced
+		} else if !c.answer.Corrected {
+			replaced = cache.valueHashes(c.ask, c.answer)
 		}
 		text, err := c.text(&cache.q.Asks[c.ask])
 		if err != nil {
 			return err
 		}
-		entries[i], size = &answercache.Entry{Text: text, Permanent: true}, size+len(text)
+		entries[i], size = &answercache.Entry{Text: text, Permanent: true, Replaced: replaced}, size+len(text)
 	}
 	if err := b.o.reserve(ctx, size); err != nil {
 		return err
@@ -220,7 +246,7 @@ func (b *Batches) storeCorrections(ctx context.Context, cache *jobCache, cells [
 // forgetAnswers deletes the answers that the next run would find for cells that are asked again.
 // That run uses the examples as they are now, which are part of the id of an answer.
 func (b *Batches) forgetAnswers(ctx context.Context, id string, h *Header, cells []*correctedCell) error {
-	next := &Header{Table: h.Table, Job: &Job{ID: h.Job.ID}}
+	next := &Header{Table: h.Table, Job: &Job{ID: h.Job.ID, Renewed: h.Job.Renewed}}
 	q, err := next.questions()
 	if err != nil {
 		return err

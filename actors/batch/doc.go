@@ -52,6 +52,16 @@
 //	cancelled   hook_sent    -> cancelled
 //	cancelled   hook_lost    -> cancelled
 //	cancelled   hook_gave_up -> cancelled
+//	expanding   renamed      -> expanding
+//	validating  renamed      -> validating
+//	in_progress renamed      -> in_progress
+//	expiring    renamed      -> expiring
+//	cancelling  renamed      -> cancelling
+//	finalizing  renamed      -> finalizing
+//	completed   renamed      -> completed
+//	failed      renamed      -> failed
+//	expired     renamed      -> expired
+//	cancelled   renamed      -> cancelled
 //
 // The batch's journal has a header, cursors and counts, and never a line: a line is in the input file until it is a task, and in the
 // task from then on. So a batch of any length takes the memory of its window. While a batch is not final a timer row wakes it every few
@@ -77,6 +87,9 @@
 //	table ──► procedure ──► predictions ──► planner
 //	           ▲     └──► lines of a Round ──► tasks ──┐
 //	           └───────────────────────────────────────┘
+//
+// Pages of rows come from the plan. Sorting, filters, counts and summaries use an index on the node
+// that gets the request (tableindex), and so do the pages of an uploaded file.
 //
 // Left to others: the tasks themselves, and the rows of their lines (actors/pipeline/taskactor); the files (actors/file); HTTP (node/api/openai).
 package batch

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/open-autoglm/autoglm/actors/batch/tableindex"
 	"github.com/open-autoglm/autoglm/actors/entity"
 	"github.com/open-autoglm/autoglm/actors/entity/driver"
 	"github.com/open-autoglm/autoglm/actors/file"
@@ -80,6 +81,8 @@ type Options struct {
 
 	Budgets func() error // refuses a budget while not all nodes know budgets; nil: they do
 
+	Edits func(what string) error // refuses a change of a job that not all nodes know; nil: they do
+
 	kind     *entity.Kind[State, Fact]
 	recent   *recentAnswers
 	children *children     // processes that read tables
@@ -94,6 +97,10 @@ type Batches struct {
 	jobs *driver.Pool
 
 	telling *callback.Pool
+
+	indexes  *tableindex.Cache
+	builders children // slots of the goroutines that build indexes
+	counter  rowCounter
 }
 
 // tuning is what can change while batches run.
@@ -112,7 +119,8 @@ func (b *Batches) Tune(hooks []string, window, driversMax int) {
 func New(o Options) *Batches {
 	o.children, o.suspect, o.process = &children{limits: isolated.DefaultLimits()}, make(chan struct{}, 1), rand.Text()
 	o.tuned, o.recent = new(atomic.Pointer[tuning]), &recentAnswers{}
-	b := &Batches{o: o, telling: callback.NewPool(tellingMax, tellEach)}
+	b := &Batches{o: o, telling: callback.NewPool(tellingMax, tellEach), indexes: tableindex.NewCache(o.Dir)}
+	b.counter.large = make(chan struct{}, largeCountsMax)
 	b.jobs = driver.New(driver.Options{Kind: KindName, Log: o.Log, Work: func(ctx context.Context, j *driver.Job) error {
 		return (&worker{Options: &b.o, Job: j}).run(ctx)
 	}})
@@ -131,6 +139,7 @@ func (b *Batches) Start() { b.jobs.Start() }
 func (b *Batches) Stop() {
 	b.jobs.Stop()
 	b.telling.Stop()
+	b.indexes.Close()
 }
 
 // worker works for one batch under one epoch.

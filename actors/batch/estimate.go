@@ -23,9 +23,12 @@ type Estimate struct {
 	PromptTokens int64    `json:"prompt_tokens"`
 	OutputTokens int64    `json:"completion_tokens"`
 	Cost         float64  `json:"cost" doc:"By the prices of the engines; 0 if they have none."`
+	Currency     string   `json:"currency,omitempty" required:"false" doc:"Of cost, if all prices have the same one."`
 	Seconds      *float64 `json:"seconds" doc:"With all engines that serve the models. null: none of them has answered yet."`
 	Guessed      bool     `json:"guessed" doc:"A question has no answer in the cache, so its tokens are a guess. Run a sample first."`
 	Notes        []string `json:"notes,omitempty" required:"false" doc:"As table_notes of a batch."`
+
+	priced bool // An engine with a price has been added.
 }
 
 // askLoad is what is known about the cost of one question.
@@ -96,6 +99,13 @@ func (e *Estimate) add(l askLoad, engines []Engine) {
 	e.PromptTokens, e.OutputTokens, e.Guessed = e.PromptTokens+int64(in), e.OutputTokens+int64(out), e.Guessed || l.answers == 0
 	perSecond, cost := 0.0, 0.0
 	for _, x := range engines {
+		if x.Price.Input+x.Price.Output > 0 {
+			if e.priced && e.Currency != x.Price.Currency {
+				e.Currency = ""
+			} else {
+				e.Currency, e.priced = x.Price.Currency, true
+			}
+		}
 		seconds := x.Seconds
 		if l.answers > 0 {
 			seconds = l.sum.Seconds / float64(l.answers)

@@ -3,6 +3,7 @@ package batch
 import (
 	"context"
 	"errors"
+	"maps"
 	"strconv"
 	"time"
 
@@ -20,6 +21,9 @@ type Job struct {
 	Plan    *Plan  `json:"plan,omitempty"`    // nil until the table is expanded
 
 	EmbeddingModel string `json:"embedding_model,omitempty"` // of a table with rounds, chosen at its creation
+
+	// Renewed has, by the first column of a question, the run that last asked all of it again.
+	Renewed map[string]int `json:"renewed,omitempty"`
 }
 
 // Plan is what the expansion of a run has found.
@@ -117,7 +121,8 @@ func (b *Batches) shown(ctx context.Context, id string) (shown, newest Item, err
 	}
 }
 
-// retryJob starts another run, unless the newest one has not ended or is the one of this request.
+// retryJob starts another run, unless the newest one is that of this request. Only other questions
+// replace a run that has not ended.
 func (b *Batches) retryJob(ctx context.Context, request, of string, again Again) (Item, error) {
 	newest, err := b.Newest(ctx, of)
 	if err != nil {
@@ -125,7 +130,10 @@ func (b *Batches) retryJob(ctx context.Context, request, of string, again Again)
 	}
 	s := newest.State
 	switch {
-	case s.Header.Job.Request == request || !s.Phase.Final() && newest.ID != of:
+	case s.Header.Job.Request == request:
+		return newest, nil
+	case again.Table != nil: // The next run cancels this one.
+	case !s.Phase.Final() && newest.ID != of:
 		return newest, nil
 	case !s.Phase.Final():
 		return Item{}, notEnded(of, s)
@@ -138,7 +146,12 @@ func (b *Batches) nextRun(ctx context.Context, last Item, request string, again 
 	h := *last.State.Header
 	h.InputFile, h.TableFile, h.Cells, h.TableNotes = h.Input(), "", "", nil
 	h.RetryOf, h.Job = last.ID, &Job{ID: h.Job.ID, Run: h.Job.Run + 1, Request: request, EmbeddingModel: h.Job.EmbeddingModel}
-	h.Priority, h.Budget = last.State.Priority, last.State.Budget
+	h.Priority, h.Budget, h.Name = last.State.Priority, last.State.Budget, last.State.Name
+	h.Job.Renewed = map[string]int{}
+	maps.Copy(h.Job.Renewed, last.State.Header.Job.Renewed)
+	for _, column := range again.renew {
+		h.Job.Renewed[column] = h.Job.Run
+	}
 	if err := again.apply(&h); err != nil {
 		return Item{}, err
 	}
@@ -148,6 +161,10 @@ func (b *Batches) nextRun(ctx context.Context, last Item, request string, again 
 		if there, missing := b.Get(ctx, id); missing == nil {
 			s, err = there, nil
 		}
+	}
+	if err == nil && (again.Table != nil && s.Header.Table.text() != h.Table.text() ||
+		len(again.renew) > 0 && !maps.Equal(s.Header.Job.Renewed, h.Job.Renewed)) { // That run lacks this change.
+		return b.nextRun(ctx, Item{id, s}, request, again)
 	}
 	return Item{id, s}, err
 }

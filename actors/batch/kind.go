@@ -103,7 +103,7 @@ func newKind(batches *Batches) *entity.Kind[State, Fact] {
 		Truncate:      true,
 		Types: cluster.NewTypes().Add("create", Create{}).Add("get", Get{}).Add("cancel", Cancel{}).Add("pause", Pause{}).
 			Add("prioritize", Prioritize{}).Add("report", Report{}).Add("told", Told{}).Add("state", State{}).
-			Add("forget", Forget{}).Add("forgotten", Forgotten{}).Add("budget", SetBudget{}),
+			Add("forget", Forget{}).Add("forgotten", Forgotten{}).Add("budget", SetBudget{}).Add("rename", Rename{}),
 	}
 }
 
@@ -166,6 +166,8 @@ func (b behavior) serve(c *entity.Context[State, Fact]) {
 		commit(c, Fact{Event: Prioritized, Priority: &m.Priority}, "given another priority")
 	case SetBudget:
 		changeBudget(c, m)
+	case Rename:
+		commit(c, Fact{Event: Renamed, Name: m.Name}, "renamed")
 	case Report:
 		report(c, m)
 	case Told:

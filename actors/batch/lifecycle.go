@@ -47,12 +47,14 @@ const (
 	Planning          // Another expansion of a job begins.
 	RoundBegan        // A job has stored the lines of a round.
 	RoundEnded        // Each of them has ended.
+	Renamed           // A client gave it another name.
 	numEvents
 )
 
 var phaseNames = [numPhases]string{"none", "expanding", "validating", "in_progress", "expiring", "cancelling", "finalizing", "completed", "failed", "expired", "cancelled"}
 var eventNames = [numEvents]string{"", "created", "accepted", "rejected", "progressed", "paused", "resumed", "prioritized", "cancel_asked", "timed_out",
-	"drained", "finished", "hook_sent", "hook_lost", "hook_gave_up", "tabled", "expanded", "planning", "round_began", "round_ended"}
+	"drained", "finished", "hook_sent", "hook_lost", "hook_gave_up", "tabled", "expanded", "planning", "round_began", "round_ended",
+	"renamed"}
 
 // lifecycle is the whole life of a batch; doc.go draws it and a test compares them.
 var lifecycle = [numPhases][numEvents]Phase{
@@ -76,7 +78,9 @@ func Next(p Phase, e Event) (next Phase, ok bool) {
 	if p >= numPhases || e >= numEvents {
 		return None, false
 	}
-	next = lifecycle[p][e]
+	if next = lifecycle[p][e]; e == Renamed { // It is possible in each phase, and changes none.
+		next = p
+	}
 	return next, next != None
 }
 

@@ -35,7 +35,7 @@ import (
 
 // plant is a node without its HTTP: batches, files and tasks on a few shards in memory, and an engine that echoes. Time runs fast.
 type plant struct {
-	t       *testing.T
+	t       testing.TB
 	store   *persisttest.Store
 	sys     *actors.System
 	files   *file.Library
@@ -95,7 +95,7 @@ func (h *held) Do(ctx context.Context, r *engine.Request) (*engine.Response, err
 	}
 }
 
-func newPlant(t *testing.T, window int) *plant {
+func newPlant(t testing.TB, window int) *plant {
 	p := &plant{t: t, store: persisttest.NewStore(shards), gate: make(chan struct{})}
 	began := time.Now()
 	p.now = func() time.Time { return began.Add(haste * time.Since(began)) }

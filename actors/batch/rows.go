@@ -4,22 +4,22 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/open-autoglm/autoglm/actors/batch/columns"
-	"github.com/open-autoglm/autoglm/actors/pipeline/taskactor"
-	"github.com/open-autoglm/autoglm/persistence/fault"
+	"github.com/open-autoglm/autoglm/actors/tenant"
 )
 
-// Limits of a page of rows. A page that reaches one of the last three ends early.
+// Limits of a page of rows. A page that reaches pageBytes ends early.
 const (
 	RowsDefault = 100
 	RowsMax     = 5000
 
-	pageBytes    = 4 << 20
-	searchedRows = 20_000    // whose answers are read for a search
-	filteredRows = 1_000_000 // whose state is tested
+	pageBytes = 4 << 20
 )
+
+// doubtfulBelow is the confidence below which an answer is doubtful.
+const doubtfulBelow = 0.8
 
 // States of a cell. A row has the first four, and StateAnswered if none of its cells has another
 // one of those.
@@ -37,36 +37,21 @@ const (
 // RowStates are the states of a row, in the order of precedence.
 var RowStates = []string{StateFailed, StatePending, StateWarning, StateAnswered}
 
-// RowQuery selects rows.
-type RowQuery struct {
-	After  uint64 // number of the row before the first one
-	Limit  int
-	State  string // of the row; "": any
-	Search string // text in a cell, in any letter case
-	Column string // limits Search to a column, or with Value selects equal cells
-	Value  *string
-	Counts bool
-}
-
-// RowPage is a part of the table of a batch, with the answers so far.
+// RowPage is a part of an uploaded table, or of the table of a batch with the answers so far.
 type RowPage struct {
-	Batch         string     `json:"batch" doc:"Id of the newest run of the job."`
-	Status        string     `json:"status" doc:"Of that run. While it is validating, the rows are those of the previous run."`
-	Columns       []string   `json:"columns" doc:"Of the input."`
-	AnswerColumns [][]string `json:"answer_columns" doc:"For each question, the columns that it fills."`
-	Total         uint64     `json:"total" doc:"Number of rows, without filters."`
-	Counts        *RowCounts `json:"counts,omitempty" required:"false"`
-	Rows          []Row      `json:"data"`
-	Last          uint64     `json:"last" doc:"Number of the last row that was examined: after of the next page."`
-	HasMore       bool       `json:"has_more" doc:"More rows follow. With a filter, a page can be short or empty although more follow."`
-}
-
-// RowCounts counts all rows by their state.
-type RowCounts struct {
-	Answered uint64 `json:"answered"`
-	Warning  uint64 `json:"warning"`
-	Pending  uint64 `json:"pending"`
-	Failed   uint64 `json:"failed"`
+	Batch         string          `json:"batch,omitempty" required:"false" doc:"Id of the newest run of the job."`
+	Status        string          `json:"status,omitempty" required:"false" doc:"Of that run. If validating, the rows are of the run before."`
+	File          *FileForm       `json:"file,omitempty" required:"false" doc:"How an uploaded table is read."`
+	Columns       []string        `json:"columns" doc:"Of the input."`
+	AnswerColumns [][]string      `json:"answer_columns" doc:"For each question, the columns that it fills."`
+	Total         uint64          `json:"total" doc:"Number of rows, without filters."`
+	Matched       uint64          `json:"matched" doc:"Number of rows that match the filters."`
+	Reading       bool            `json:"reading,omitempty" required:"false" doc:"The file is still being read, so total will grow."`
+	Counts        *RowCounts      `json:"counts,omitempty" required:"false"`
+	Summary       []ColumnSummary `json:"summary,omitempty" required:"false"`
+	Rows          []Row           `json:"data"`
+	Last          uint64          `json:"last" doc:"Number of the last row: after of the next page."`
+	HasMore       bool            `json:"has_more" doc:"More rows follow."`
 }
 
 // Row is a row of the input with its answers.
@@ -86,6 +71,10 @@ type RowCell struct {
 	Error   string   `json:"error,omitempty" required:"false"`
 	Warning string   `json:"warning,omitempty" required:"false"`
 	Sources string   `json:"sources,omitempty" required:"false" doc:"With a collection: titles, files and pages of the cited passages."`
+
+	Doubtful bool   `json:"doubtful,omitempty" required:"false" doc:"The answer has a warning, or a confidence below 0.8."`
+	Prompt   string `json:"prompt,omitempty" required:"false" doc:"With prompts: the question about this row."`
+	Task     string `json:"task,omitempty" required:"false" doc:"With prompts: id of the task that asks it in this run, if any."`
 }
 
 var errPageFull = errors.New("the page is full")
@@ -101,7 +90,7 @@ func (b *Batches) Rows(ctx context.Context, id string, query RowQuery) (*RowPage
 	}
 	defer x.close() //nolint:errcheck // It was only read.
 	p := &pager{answered: x, query: query, page: &RowPage{Batch: newest.ID, Status: newest.State.Phase.Status(), Rows: []Row{},
-		Columns: append([]string{}, x.head.Columns...), Total: x.planned, Last: query.After}}
+		Columns: append([]string{}, x.head.Columns...), Total: x.planned, Matched: x.planned, Last: query.After}}
 	for _, a := range x.q.Asks {
 		var names []string
 		for _, c := range a.Columns {
@@ -115,131 +104,109 @@ func (b *Batches) Rows(ctx context.Context, id string, query RowQuery) (*RowPage
 	return p.page, p.fill()
 }
 
-func (q *RowQuery) check() error {
-	bad := func(name, format string, args ...any) error {
-		return fault.New(fault.Invalid, "bulk.rows", name, format, args...)
-	}
-	switch {
-	case q.Limit < 0 || q.Limit > RowsMax:
-		return bad("limit", "is %d: use 0 to %d", q.Limit, RowsMax)
-	case q.State != "" && !slices.Contains(RowStates, q.State):
-		return bad("state", "is %.40q: use %s", q.State, strings.Join(RowStates, ", "))
-	case q.Value != nil && q.Column == "":
-		return bad("value", "needs the parameter column")
-	case q.Column != "" && q.Value == nil && q.Search == "":
-		return bad("column", "needs the parameter value or search")
-	}
-	return nil
-}
-
-// pager fills a RowPage.
+// pager fills the RowPage of a batch.
 type pager struct {
 	*answered
-	query  RowQuery
-	page   *RowPage
-	column columns.Input // that the query names
-	states [][]byte      // of each batch: for each line, a position in RowStates plus 1, or 0 if it has not ended
+	query RowQuery
+	page  *RowPage
 
-	chunk          []*plannedRow // whose answers are not read yet
-	size, searched int
-	added          int // bytes of the rows in the page; size also has those of the chunk
+	chunk       []*plannedRow // whose answers are not read yet
+	size, added int           // bytes of the rows in the chunk, and of those in the page
 }
 
-func (p *pager) fill() (err error) {
-	if p.query.Column != "" {
-		if p.column, err = p.q.Find(p.head.Columns, p.query.Column); err != nil {
-			return err
-		}
-	}
-	if p.query.State != "" || p.query.Counts {
-		if err := p.readStates(); err != nil {
-			return err
-		}
+func (p *pager) fill() error {
+	selection, err := p.query.selection(p.q, p.head.Columns)
+	if err != nil {
+		return err
 	}
 	if p.query.Counts {
-		if err := p.count(); err != nil {
+		if p.page.Counts, err = p.countRows(); err != nil {
 			return err
 		}
 	}
-	examined := 0
-	err = p.eachRow(p.query.After+1, func(r *plannedRow) error {
-		if len(p.chunk) >= min(contentRows, p.room()) {
-			if err := p.flush(); err != nil {
-				return err
-			}
+	if p.query.Summary {
+		if p.page.Summary, err = p.summarize(); err != nil {
+			return err
 		}
-		if examined++; p.full() || examined > filteredRows || p.searched >= searchedRows {
-			return errPageFull
-		}
-		if p.page.Last = r.number; p.query.State == "" || p.query.State == p.stateOf(r) {
-			p.chunk, p.size = append(p.chunk, r), p.size+cellBytes(r.cells)
-		}
-		return nil
-	})
-	if full := errors.Is(err, errPageFull); err == nil || full {
-		p.page.HasMore = p.page.HasMore || full
+	}
+	if p.query.inOrder() && (p.plan != nil || p.query.Offset == 0) {
+		err = p.eachRowFrom(p.query.After, p.query.Offset, p.add)
+	} else {
+		p.page.Matched, err = p.eachSelected(&p.query, selection, p.add)
+	}
+	if err == nil {
 		err = p.flush()
+	}
+	if errors.Is(err, errPageFull) {
+		p.page.HasMore, err = true, nil
 	}
 	return err
 }
 
-func (p *pager) searching() bool { return p.query.Search != "" || p.query.Value != nil }
-
-func (p *pager) full() bool { return len(p.page.Rows) >= p.query.Limit || p.size >= pageBytes }
-
-// room is the number of rows whose answers may be read at once.
-func (p *pager) room() int {
-	if p.searching() && p.size < pageBytes/2 {
-		return contentRows
+// eachRowFrom calls f with the rows after a number, except for the first skip of them.
+func (x *answered) eachRowFrom(after, skip uint64, f func(*plannedRow) error) error {
+	if x.planned == x.head.Rows { // The numbers have no gaps.
+		return x.eachRow(after+skip+1, f)
 	}
-	if p.searching() {
-		return 1
-	}
-	return p.query.Limit - len(p.page.Rows)
+	return x.eachRow(after+1, func(r *plannedRow) error {
+		if skip == 0 {
+			return f(r)
+		}
+		skip--
+		return nil
+	})
 }
 
-// flush reads the answers of the chunk, and adds the rows that match to the page.
+// add takes the next row. It returns errPageFull if a row did not fit into the page.
+func (p *pager) add(r *plannedRow) error {
+	if len(p.chunk) >= min(contentRows, p.query.Limit-len(p.page.Rows)) || p.added+p.size >= pageBytes {
+		if err := p.flush(); err != nil {
+			return err
+		}
+	}
+	if p.full() {
+		return errPageFull
+	}
+	p.chunk, p.size = append(p.chunk, r), p.size+cellBytes(r.cells)
+	for i := range r.answers {
+		p.size += len(r.answers[i].known.Text)
+	}
+	return nil
+}
+
+func (p *pager) full() bool { return len(p.page.Rows) >= p.query.Limit || p.added >= pageBytes }
+
+// flush reads the answers of the chunk, and adds its rows to the page.
 func (p *pager) flush() error {
 	answers, err := p.answersOf(p.chunk)
 	if err != nil {
 		return err
 	}
 	for i, r := range p.chunk {
-		if len(p.page.Rows) == p.query.Limit || p.added >= pageBytes {
-			p.page.Last, p.page.HasMore, p.chunk = p.chunk[i-1].number, true, nil
-			return nil
+		if p.full() {
+			return errPageFull
 		}
 		row := p.rowOf(r, answers[i])
-		if p.searching() {
-			p.searched++
-		}
-		if !p.matches(&row) {
-			p.size -= cellBytes(r.cells)
-			continue
+		if p.query.Prompts {
+			if err := p.addPrompts(&row, r, answers[i]); err != nil {
+				return err
+			}
 		}
 		p.added += cellBytes(r.cells)
-		for _, a := range answers[i] {
-			p.size, p.added = p.size+len(a.Text), p.added+len(a.Text)
+		for ask, a := range answers[i] {
+			p.added += len(a.Text) + len(row.Answers[ask].Prompt)
 		}
-		p.page.Rows = append(p.page.Rows, row)
+		p.page.Rows, p.page.Last = append(p.page.Rows, row), r.number
 	}
-	p.chunk = p.chunk[:0]
+	p.chunk, p.size = p.chunk[:0], 0
 	return nil
 }
 
-func (p *pager) rowOf(r *plannedRow, answers []columns.Answer) Row {
-	row := Row{Number: r.number, Cells: make([]string, max(len(r.cells), len(p.head.Columns)))}
-	copy(row.Cells, r.cells)
+func (x *answered) rowOf(r *plannedRow, answers []columns.Answer) Row {
+	row := Row{Number: r.number, Cells: padded(r.cells, len(x.head.Columns))}
 	worst := len(RowStates) - 1
 	for i, a := range answers {
-		c := RowCell{Warning: a.Warning, Sources: a.Sources}
-		if c.Values, a = p.q.Asks[i].Split(a); a.Answered && p.q.Asks[i].Schema != nil {
-			c.Text = a.Text
-		}
-		c.State, c.Error = cellState(a), a.Failure
-		if p.q.Asks[i].Accuracy > 0 || a.Predicted {
-			c.By = a.Author()
-		}
+		c := rowCell(&x.q.Asks[i], a)
 		if at := slices.Index(RowStates, c.State); at >= 0 {
 			worst = min(worst, at)
 		}
@@ -247,6 +214,77 @@ func (p *pager) rowOf(r *plannedRow, answers []columns.Answer) Row {
 	}
 	row.State = RowStates[worst]
 	return row
+}
+
+// padded returns a copy of cells that has one for each column.
+func padded(cells []string, width int) []string {
+	all := make([]string, max(len(cells), width))
+	copy(all, cells)
+	return all
+}
+
+// rowCell shows an answer as the download has it.
+func rowCell(ask *columns.Ask, a columns.Answer) RowCell {
+	c := RowCell{Warning: a.Warning, Sources: a.Sources}
+	if c.Values, a = ask.Split(a); a.Answered && ask.Schema != nil {
+		c.Text = a.Text
+	}
+	c.State, c.Error = cellState(a), a.Failure
+	if ask.Accuracy > 0 || a.Predicted {
+		c.By = a.Author()
+	}
+	confidences := c.Values[min(len(c.Values), len(ask.Written())):]
+	c.Doubtful = c.State == StateWarning || slices.ContainsFunc(confidences, func(text string) bool {
+		confidence, err := strconv.ParseFloat(text, 64)
+		return err == nil && confidence < doubtfulBelow
+	})
+	return c
+}
+
+func (x *answered) addPrompts(row *Row, r *plannedRow, answers []columns.Answer) error {
+	inputs, err := x.inputs()
+	if err != nil {
+		return err
+	}
+	for ask, c := range r.answers {
+		if c.line >= 0 && uint64(c.line) < x.reaches[c.batch] {
+			row.Answers[ask].Task = tenant.Bare(LineID(x.batches[c.batch], uint64(c.line)))
+		}
+		if text, _, pending := x.promptOf(inputs[ask], ask, r, answers); pending == nil {
+			row.Answers[ask].Prompt = columns.QuestionOf(text)
+		}
+	}
+	return nil
+}
+
+// inputs returns the columns that each question names.
+func (x *answered) inputs() ([][]columns.Input, error) {
+	if x.plan != nil {
+		return x.plan.Inputs, nil
+	}
+	graph, err := x.q.Bind(x.head.Columns, "")
+	if err != nil {
+		return nil, err
+	}
+	return graph.Inputs, nil
+}
+
+// promptOf returns the prompt of a cell, or what it has instead, or an input that is still pending.
+func (x *answered) promptOf(inputs []columns.Input, ask int, r *plannedRow, answers []columns.Answer,
+) (text string, instead columns.Answer, pending *columns.Input) {
+	var values []columns.Value
+	for _, in := range inputs {
+		switch {
+		case in.Ask < 0:
+			values = append(values, r.value(x.q, in))
+		case cellState(answers[in.Ask]) == StatePending:
+			return "", instead, &in
+		default:
+			values = append(values, x.q.ValueOf(in, answers[in.Ask]))
+		}
+	}
+	text, instead = x.q.Prompt(ask, values, new(int))
+	return text, instead, nil
 }
 
 func cellState(a columns.Answer) string {
@@ -267,80 +305,4 @@ func cellState(a columns.Answer) string {
 		return StateReused
 	}
 	return StateAnswered
-}
-
-func (p *pager) matches(r *Row) bool {
-	if !p.searching() {
-		return true
-	}
-	texts := slices.Clone(r.Cells)
-	for _, a := range r.Answers {
-		texts = append(texts, a.Values...)
-	}
-	switch in := p.column; {
-	case p.query.Column == "":
-	case in.Ask < 0:
-		texts = r.Cells[in.Column : in.Column+1]
-	case r.Answers[in.Ask].Values == nil:
-		texts = []string{""}
-	default:
-		texts = r.Answers[in.Ask].Values[in.Column : in.Column+1]
-	}
-	search := strings.ToLower(p.query.Search)
-	return slices.ContainsFunc(texts, func(text string) bool {
-		return (p.query.Value == nil || text == *p.query.Value) && strings.Contains(strings.ToLower(text), search)
-	})
-}
-
-// readStates reads how the lines have ended from their index, which is much faster than their
-// tasks.
-func (p *pager) readStates() error {
-	for i, id := range p.batches {
-		states := make([]byte, p.reaches[i])
-		err := p.b.o.eachEnded(p.ctx, id, func(line uint64, r taskactor.LineRow) {
-			state := StateAnswered
-			if r.Failed || r.Incomplete {
-				state = StateFailed
-			} else if r.Warned {
-				state = StateWarning
-			}
-			if line < uint64(len(states)) {
-				states[line] = byte(1 + slices.Index(RowStates, state))
-			}
-		})
-		if p.states = append(p.states, states); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// stateOf returns the state of a row by p.states.
-func (p *pager) stateOf(r *plannedRow) string {
-	worst := len(RowStates) - 1
-	for _, c := range r.answers {
-		state := StatePending
-		switch states := p.states[c.batch]; {
-		case c.line < 0:
-			state = cellState(c.known)
-		case c.line < int64(len(states)) && states[c.line] > 0:
-			state = RowStates[states[c.line]-1]
-		case p.s.Phase.Final() || c.batch > 0:
-			state = StateFailed
-		}
-		if at := slices.Index(RowStates, state); at >= 0 {
-			worst = min(worst, at)
-		}
-	}
-	return RowStates[worst]
-}
-
-func (p *pager) count() error {
-	n := map[string]uint64{}
-	err := p.eachRow(1, func(r *plannedRow) error {
-		n[p.stateOf(r)]++
-		return context.Cause(p.ctx)
-	})
-	p.page.Counts = &RowCounts{Answered: n[StateAnswered], Warning: n[StateWarning], Pending: n[StatePending], Failed: n[StateFailed]}
-	return err
 }

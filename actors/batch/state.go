@@ -24,6 +24,9 @@ type Header struct {
 	RetryOf       string            `json:"retry_of,omitempty"`       // the batch whose failed lines these are
 	DeleteInput   bool              `json:"delete_input,omitempty"`   // The input file is deleted when all lines have completed.
 
+	// Name is the first name. It is not compared for a repeated request, because it can change.
+	Name string `json:"name,omitempty"`
+
 	// Budget is the first budget. It is not compared for a repeated request, because it can change.
 	Budget string `json:"budget,omitempty"`
 
@@ -80,6 +83,8 @@ type State struct {
 	Model    string         `json:"model,omitempty"`    // of all lines; "" when they name several
 	Errors   []Problem      `json:"errors,omitempty"`   // the first problemsMax
 
+	Name string `json:"name,omitempty"` // the one of the header, or the newest
+
 	Budget    string `json:"budget,omitempty"`    // the one of the header, or the newest; "": none
 	Uncounted uint64 `json:"uncounted,omitempty"` // lines without a price when Budget was set
 
@@ -127,6 +132,7 @@ type Fact struct {
 	Failure *task.Failure `json:"failure,omitempty"` // HookLost, HookGaveUp
 	Reason  string        `json:"reason,omitempty"`  // Paused, by the batch itself
 	Round   *Round        `json:"round,omitempty"`   // RoundBegan, with Header and Total
+	Name    string        `json:"name,omitempty"`    // Renamed
 
 	// Expander comes with a Prioritized that changes no priority. Earlier versions would refuse a
 	// journal with a new event, but they ignore a new field.
@@ -149,7 +155,9 @@ func (s State) Apply(f Fact) (State, error) {
 			return was, fault.New(fault.Corrupt, "bulk.apply", "", "created without a header")
 		}
 		s.Header, s.Priority, s.CreatedAt, s.ExpiresAt, s.Dated = f.Header, f.Header.Priority, f.At, f.At.Add(f.Header.Within), f.Dated
-		s.Budget = f.Header.Budget
+		s.Budget, s.Name = f.Header.Budget, f.Header.Name
+	case Renamed:
+		s.Name = f.Name
 	case Expanded:
 		if f.Header == nil {
 			return was, fault.New(fault.Corrupt, "bulk.apply", "", "expanded without a header")

@@ -35,6 +35,8 @@ type Table struct {
 	Cache  string `json:"cache,omitempty" required:"false" maxLength:"255" doc:"Name of a separate part of the tenant's cache."`
 	Sample int    `json:"sample,omitempty" required:"false" minimum:"0" maximum:"10000" doc:"Ask only about so many rows from all over the table, with different questions."`
 
+	RowNumbers []uint64 `json:"row_numbers,omitempty" required:"false" maxItems:"10000" doc:"Ask only about these rows, counted from 1."`
+
 	Confidence bool `json:"confidence,omitempty" required:"false" doc:"Add a column NAME_confidence for each column with choices."`
 
 	Evaluate *KnownAnswers `json:"evaluate,omitempty" required:"false" doc:"Ask about the rows with known answers, to score the job."`
@@ -83,7 +85,7 @@ func (t *Table) text() string {
 
 // needsJob reports whether the table has a field that only jobs know.
 func (t *Table) needsJob() bool {
-	if t.NeedsFlows() || t.HasRounds() {
+	if t.NeedsFlows() || t.HasRounds() || len(t.RowNumbers) > 0 {
 		return true
 	}
 	return t.Reuse || t.Fresh || t.Cache != "" || t.Sample > 0 || slices.ContainsFunc(t.Questions, func(q Question) bool {
@@ -136,6 +138,10 @@ func (t *Table) questions() (*columns.Questions, error) {
 		return nil, bad("table.sample", "is %d: use 0 for all rows, or up to %d", t.Sample, SampleMax)
 	case t.Sample > 0 && t.Rows > 0:
 		return nil, bad("table.sample", "is set together with rows").WithRemedy("use one of them")
+	case len(t.RowNumbers) > SampleMax || slices.Contains(t.RowNumbers, 0):
+		return nil, bad("table.row_numbers", "is invalid: use up to %d numbers of rows, counted from 1", SampleMax)
+	case len(t.RowNumbers) > 0 && (t.Sample > 0 || t.Rows > 0 || t.Evaluate != nil):
+		return nil, bad("table.row_numbers", "is set together with rows, sample or evaluate").WithRemedy("use one of them")
 	case len(t.Cache) > cacheNameMax:
 		return nil, bad("table.cache", "has %d bytes; the limit is %d", len(t.Cache), cacheNameMax)
 	}
@@ -217,6 +223,11 @@ const (
 
 // admitTable refuses a table while a node would not know one of its features.
 func (o *Options) admitTable(h *Header) error {
+	if len(h.Table.RowNumbers) > 0 {
+		if err := o.admitEdit("a table with row_numbers"); err != nil {
+			return err
+		}
+	}
 	if o.Tables == nil {
 		return nil
 	}

@@ -54,15 +54,16 @@ const (
 	EventPaused     = "paused"
 	EventResumed    = "resumed"
 	EventDeleted    = "deleted"
+	EventChanged    = "changed" // It has another plan.
 )
 
 // Fact is one thing that happened to a schedule.
 type Fact struct {
 	Event     string    `json:"event"`
 	At        time.Time `json:"at"`
-	Plan      *Plan     `json:"plan,omitempty"`      // created
+	Plan      *Plan     `json:"plan,omitempty"`      // created, changed
 	Life      string    `json:"life,omitempty"`      // created
-	Next      time.Time `json:"next,omitzero"`       // created, resumed
+	Next      time.Time `json:"next,omitzero"`       // created, changed, resumed
 	Decision  *Decision `json:"decision,omitempty"`  // decided
 	Submitted []Run     `json:"submitted,omitempty"` // submitted: with an error where that is for good
 	Run       *Run      `json:"run,omitempty"`       // ran
@@ -109,6 +110,14 @@ func (s State) Apply(f Fact) (State, error) {
 			return corrupt("without a plan")
 		}
 		s = State{Plan: f.Plan, Life: f.Life, Phase: Active, CreatedAt: f.At, Next: f.Next}
+	case EventChanged:
+		if f.Plan == nil {
+			return corrupt("without a plan")
+		}
+		if !s.Waiting.IsZero() {
+			s.Skipped++
+		}
+		s.Plan, s.Next, s.Waiting = f.Plan, f.Next, time.Time{}
 	case EventDecided:
 		d := f.Decision
 		if d == nil {

@@ -163,11 +163,15 @@ func (l *look) page(ctx context.Context, ss []*stream, wanted func(tenant string
 			l.n++
 		default:
 			l.size += sizeOf(rec)
-			if l.q.Brief {
-				rec = brief(rec)
-				l.kept += sizeOf(rec)
+			item := Item{ID: id, Tenant: name, Record: rec}
+			if l.q.Excerpts {
+				item.Prompt, item.Answer = excerpts(rec)
 			}
-			l.found.Items = append(l.found.Items, Item{ID: id, Tenant: name, Record: rec})
+			if l.q.Brief {
+				item.Record = brief(rec)
+				l.kept += sizeOf(item.Record) + len(item.Prompt) + len(item.Answer)
+			}
+			l.found.Items = append(l.found.Items, item)
 		}
 		return true, nil
 	})
@@ -214,7 +218,7 @@ func brief(r *task.Record) *task.Record {
 // matches holds a record against the filters. The state is checked again: the task
 // may have moved on since its row was read.
 func matches(q *Query, r *task.Record) bool {
-	if q.State != task.None && r.State != q.State || q.Model != "" && r.Model != q.Model {
+	if q.State != task.None && r.State != q.State || q.Model != "" && r.Model != q.Model || q.Reports && !r.IsReport() {
 		return false
 	}
 	if q.ErrorKind != "" && (r.Error == nil || r.Error.Kind != q.ErrorKind) || q.Open && r.RetriedAs != "" || q.Ended && !r.State.Final() {

@@ -105,12 +105,18 @@ type Query struct {
 
 	Brief bool // The records of the page have no prompts, answers and attempts; see brief.
 
+	Excerpts bool // The items have the start of their prompts and answers.
+	Reports  bool // only reports
+
 	Newest bool          // the newest first, also where a state has another order
 	Within time.Duration // the time after which the page has what was found so far; 0: no limit
 }
 
 // Filtered tells whether the query may read many tasks to find few.
 func (q *Query) Filtered() bool {
+	if q.Reports {
+		return true
+	}
 	return q.Model != "" || len(q.Metadata) > 0 || q.ErrorKind != "" || q.Open || q.Ended || q.All || !q.Since.IsZero() || !q.Until.IsZero() || q.Text != "" || q.Batch != "" || q.Reference != nil
 }
 
@@ -127,6 +133,8 @@ type Item struct {
 	ID     string
 	Tenant string // whose it is
 	Record *task.Record
+
+	Prompt, Answer string // with Query.Excerpts
 }
 
 // tallyWithin bounds the look at the counters of all shards.

@@ -56,12 +56,16 @@ type waitNotice struct {
 }
 
 func (n *waitNotice) show(b *client.Batch) {
-	if b.Waiting != "" && b.Waiting != n.shown {
+	reason, text, tty := b.Waiting, b.Waiting, cli.IsTTY(n.app.Err)
+	if reason == "" && b.Why != nil && !b.Paused && tty { // Only a progress bar needs to say why it stands still.
+		reason, text = b.Why.Code, b.Why.Text
+	}
+	if reason != "" && reason != n.shown {
 		start := ""
-		if cli.IsTTY(n.app.Err) {
+		if tty {
 			start = "\n" // The progress bar is on the current line.
 		}
-		fmt.Fprintf(n.app.Err, "%sautoglm: waiting: %s\n", start, b.Waiting)
+		fmt.Fprintf(n.app.Err, "%sautoglm: waiting: %s\n", start, text)
 	}
-	n.shown = b.Waiting
+	n.shown = reason
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -16,11 +17,23 @@ import (
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
+type statusInput struct {
+	OfTenant
+	scheme string
+}
+
+// Resolve implements huma.Resolver.
+func (in *statusInput) Resolve(c huma.Context) []error {
+	r, _ := humago.Unwrap(c)
+	in.scheme = scheme(r)
+	return nil
+}
+
 type statusOutput struct {
 	Body wire.Status
 }
 
-func (s *Server) status(ctx context.Context, in *OfTenant) (*statusOutput, error) {
+func (s *Server) status(ctx context.Context, in *statusInput) (*statusOutput, error) {
 	own, err := s.whose(ctx, in.Tenant)
 	if err != nil {
 		return nil, s.problem(own, err)
@@ -31,6 +44,14 @@ func (s *Server) status(ctx context.Context, in *OfTenant) (*statusOutput, error
 	}
 	out := &statusOutput{Body: statusOf(st)}
 	out.Body.Tenant = foreign(ctx, tenant.From(own))
+	for _, m := range st.Nodes {
+		node := wire.StatusNode{Name: m.Name, State: stateOf(&m)}
+		if m.HTTP != "" {
+			node.URL = in.scheme + "://" + m.HTTP
+		}
+		out.Body.Nodes = append(out.Body.Nodes, node)
+	}
+	slices.SortFunc(out.Body.Nodes, func(a, b wire.StatusNode) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil
 }
 
@@ -60,7 +81,7 @@ func statusOf(st Status) wire.Status {
 	out := wire.Status{
 		Ready: st.Ready, Reason: st.Reason, Node: st.Node, Version: st.Version, StartedAt: st.StartedAt,
 		Shards: st.Shards, ShardsOwned: st.Owned, Tasks: st.Tasks, AllTasks: st.All, Partial: st.Partial,
-		Queues: []wire.Queue{}, Engines: []wire.Engine{}, Capped: st.Capped,
+		Queues: []wire.Queue{}, Engines: []wire.Engine{}, Capped: st.Capped, ShippedOnly: st.ShippedOnly,
 		Disk: wire.Disk{FreeBytes: st.DiskFree, ReserveBytes: st.DiskNeeded, Full: st.DiskFull},
 	}
 	if out.Tasks == nil {

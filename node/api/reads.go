@@ -39,6 +39,7 @@ var readRoutes = map[string]readRoute{
 	"GET /v1/usage":              {own: true},
 
 	"GET /v1/files/{id}/table":     {own: true},
+	"GET /v1/files/{id}/rows":      {own: true},
 	"GET /v1/batches/{id}/content": {own: true, keep: readBytes},
 	"GET /v1/batches/{id}/rows":    {own: true},
 	"POST /v1/batches/{id}/cells":  {own: true},

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -25,6 +26,11 @@ func (s *Server) scheduleRoutes(mux *http.ServeMux, api huma.API) {
 	r := &resourceRoutes[schedule.Plan, schedule.State, wire.Schedule]{server: s, noun: "schedule", store: s.schedules,
 		view: func(_ context.Context, st *schedule.State) (wire.Schedule, error) { return wire.ScheduleOf(st), nil }}
 	mux.HandleFunc("POST /v1/schedules", s.createSchedule)
+	mux.HandleFunc("PUT /v1/schedules/{name}", func(w http.ResponseWriter, req *http.Request) { s.changeSchedule(w, req, r) })
+	put := r.operation("change", "PUT", "", "Change a schedule", "Replaces its plan. Its counters, its latest runs and a pause stay.")
+	put.Parameters = []*huma.Param{{Name: "name", In: "path", Required: true, Schema: &huma.Schema{Type: "string"},
+		Description: "Name of the schedule."}}
+	documentBody[schedule.Plan, wire.Schedule](api, &put, "200", "The schedule")
 	r.documentCreate(api,
 		"Submits a task at each time of the cron expression. The response has the next times. Repeating the same request changes nothing.")
 	huma.Register(api, huma.Operation{OperationID: "list-schedules", Method: "GET", Path: "/v1/schedules", Tags: []string{"schedules"},
@@ -81,6 +87,30 @@ func (s *Server) createSchedule(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", "application/json")
 	h.Set("Location", "/v1/schedules/"+url.PathEscape(p.Name))
 	w.WriteHeader(http.StatusCreated)
+	writeJSON(w, wire.ScheduleOf(&st))
+}
+
+func (s *Server) changeSchedule(w http.ResponseWriter, r *http.Request,
+	routes *resourceRoutes[schedule.Plan, schedule.State, wire.Schedule],
+) {
+	name := r.PathValue("name")
+	body, err := s.readBody(w, r, int(s.limits().BodyMax))
+	var p schedule.Plan
+	if err == nil {
+		p, err = decodePlan(body)
+	}
+	if p.Name = cmp.Or(p.Name, name); err == nil && p.Name != name {
+		err = invalid("name", "is %.70q, but a schedule cannot be renamed: create another one", p.Name)
+	}
+	var st schedule.State
+	if err == nil {
+		st, err = routes.send(r.Context(), "change", scheduleInput{Name: name}, scheduleactor.Change{Plan: &p})
+	}
+	if err != nil {
+		s.refuse(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
 	writeJSON(w, wire.ScheduleOf(&st))
 }
 

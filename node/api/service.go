@@ -124,9 +124,12 @@ type Status struct {
 	Tenants    []TenantLoad     // the busiest first; for the operator, where several tenants have had tasks
 	Capped     []string         // why caps make tasks wait, one text for each tenant
 	Engines    []EngineStatus   //
+	Nodes      []Member         // of a cluster, as gossip knows them
 	DiskFree   uint64           // bytes
 	DiskNeeded uint64           // bytes below which new tasks are refused with 507
 	DiskFull   bool             // new tasks are refused now
+
+	ShippedOnly bool // The shipped model is the only one for chat completions.
 }
 
 // TenantLoad is what a tenant has in the cluster.

@@ -201,6 +201,9 @@ type listInput struct {
 	Order  string `query:"order" enum:"newest" doc:"newest: the newest first, in every state."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"Maximum number of tasks in a page."`
 	Cursor string `query:"cursor" maxLength:"65536" doc:"next_cursor of the previous page."`
+
+	Excerpts bool `query:"excerpts" doc:"Add the start of the prompt and of the answer to your own tasks."`
+	Report   bool `query:"report" doc:"Only reports."`
 }
 
 // Resolve implements huma.Resolver.
@@ -239,6 +242,7 @@ func (s *Server) list(ctx context.Context, in *listInput) (*listOutput, error) {
 		return nil, s.problem(ctx, err)
 	}
 	q.Limit, q.Cursor, q.Newest = in.Limit, in.Cursor, in.Order != ""
+	q.Excerpts, q.Reports = in.Excerpts, in.Report
 	return s.listOf(ctx, in.Tenant, q)
 }
 
@@ -259,7 +263,10 @@ func (s *Server) listOf(ctx context.Context, name string, q Query) (*listOutput,
 	}
 	for i, it := range page.Items {
 		out.Body.Tasks[i] = wire.BriefOf(it.ID, it.Record)
-		out.Body.Tasks[i].Tenant = foreign(ctx, it.Tenant)
+		b := &out.Body.Tasks[i]
+		if b.Tenant = foreign(ctx, it.Tenant); b.Tenant == "" { // Reading the texts of another tenant is audited, task by task.
+			b.Prompt, b.Answer = it.Prompt, it.Answer
+		}
 	}
 	return out, nil
 }

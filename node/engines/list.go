@@ -15,6 +15,7 @@ import (
 	"github.com/open-autoglm/autoglm/node/api/status"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/node/config"
+	"github.com/open-autoglm/autoglm/node/hub"
 	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
@@ -171,7 +172,14 @@ func (t *Table) ask(ctx context.Context, peers []cluster.Peer, q engineAsk) iter
 
 // EngineTable shows the engines of all nodes.
 func (t *Table) EngineTable(ctx context.Context) (wire.Engines, error) {
-	return t.everywhere(ctx, engineAsk{Do: "list"})
+	all, err := t.everywhere(ctx, engineAsk{Do: "list"})
+	fitting, _ := hub.Recommend(process.AvailableMemory())
+	for _, r := range fitting {
+		if !r.Embeds {
+			all.Recommended = append(all.Recommended, wire.RecommendedModel{Reference: r.Reference, Bytes: r.Bytes, Tested: r.Tested})
+		}
+	}
+	return all, err
 }
 
 // ChangeEngine begins a change, on one node or on all: those that have the engine, but for load.

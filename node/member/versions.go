@@ -29,7 +29,8 @@ const (
 	LevelCollections  = 19 // collections of documents
 	LevelRounds       = 20 // table jobs that ask in rounds, such as those with an accuracy
 	LevelOnDemand     = 21 // engines that are loaded on demand
-	LevelCurrent      = LevelOnDemand
+	LevelEdits        = 22 // renaming batches, asking a column again, chosen rows, changing schedules
+	LevelCurrent      = LevelEdits
 )
 
 // VersionGate refuses a feature while a living node is below its feature level, because the shards

@@ -265,17 +265,22 @@ func (s *Sweeper) batch(ctx context.Context, id string, before time.Time, marks 
 	if err == nil {
 		err = s.Batches.MayForget(&st, id, before)
 	}
-	if err != nil {
-		return err
-	}
-	behind, err := s.behind(ctx, id, &st, marks)
-	if err == nil && behind {
-		err = fault.New(fault.Conflict, "retention.batch", id, "a sink has not written all of its lines yet")
+	if err == nil {
+		err = s.Written(ctx, id, &st, marks)
 	}
 	if err != nil {
 		return err
 	}
 	return s.Batches.Forget(ctx, id, before)
+}
+
+// Written returns a Conflict if a sink has not written all lines of a batch.
+func (s *Sweeper) Written(ctx context.Context, id string, st *batch.State, marks []Mark) error {
+	behind, err := s.behind(ctx, id, st, marks)
+	if err == nil && behind {
+		err = fault.New(fault.Conflict, "retention.batch", id, "a sink has not written all of its lines yet")
+	}
+	return err
 }
 
 // behind tells whether a sink of the batch's tenant has not written all of its lines.

@@ -42,6 +42,7 @@ type Entry struct {
 	Permanent  bool     `json:"permanent,omitempty"`  // A person wrote it, so it does not expire.
 	Versions   string   `json:"versions,omitempty"`   // of the collections that the question searches
 	Sources    string   `json:"sources,omitempty"`    // the places of its citations
+	Replaced   []string `json:"replaced,omitempty"`   // of a correction: a hash of each value that the model had written
 
 	// What the answer took, for estimates.
 	PromptTokens int     `json:"in,omitempty"`

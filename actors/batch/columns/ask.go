@@ -192,10 +192,20 @@ func (t *template) bind(columns *tablefile.Index) {
 // namesShown bounds the columns that an error lists.
 const namesShown = 50
 
+// UnknownError is the cause of an error about a name that no column has.
+type UnknownError struct {
+	text    string
+	Nearest string // the column with the most similar name; "" if none is similar
+}
+
+func (e *UnknownError) Error() string { return e.text }
+
 // unknown is the error of a name that no column has. hint is tablefile.Source.Hint.
 func unknown(name string, columns []string, hint string) *fault.Error {
-	err := fault.New(fault.Invalid, "table.ask", fieldQuestion, "names the column %.100q, which the table does not have", name)
-	if near := parse.Nearest(name, columns); near != "" {
+	near := parse.Nearest(name, columns)
+	err := fault.New(fault.Invalid, "table.ask", fieldQuestion, "%w",
+		&UnknownError{fmt.Sprintf("names the column %.100q, which the table does not have", name), near})
+	if near != "" {
 		return err.WithRemedy("did you mean {%s}?", shownName(near))
 	}
 	var names, remedies []string

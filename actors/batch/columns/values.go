@@ -3,6 +3,7 @@ package columns
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -127,11 +128,10 @@ func (q *Questions) Find(table []string, name string) (Input, error) {
 	case at >= 0:
 		return inputs[at], nil
 	}
-	err := unknown(name, all, "")
-	remedy := err.Remedy
-	if near := parse.Nearest(name, all); near != "" {
+	near, remedy := parse.Nearest(name, all), unknown(name, all, "").Remedy
+	if near != "" {
 		remedy = "did you mean " + shownName(near) + "?"
 	}
-	return Input{}, fault.New(fault.Invalid, "table.column", "column", "is %.100q, which is not one of the possible columns", name).
-		WithRemedy("%s", remedy)
+	cause := &UnknownError{fmt.Sprintf("is %.100q, which is not one of the possible columns", name), near}
+	return Input{}, fault.New(fault.Invalid, "table.column", "column", "%w", cause).WithRemedy("%s", remedy)
 }

@@ -143,6 +143,9 @@ type Source struct {
 	Notes  []string // for the user; reading and writing add to them; see Note
 	Hint   string   // the remedy if a column of Options.Wanted is missing, such as another sheet
 
+	HeaderRow int    // as in Options, also if it was guessed; 0: there is none
+	Encoding  string // of a text, if it was given or guessed; "" for Unicode, which needs neither
+
 	DiffersFromEarlier bool // Options.EarlierRules may give other rows.
 
 	longCell    longCell

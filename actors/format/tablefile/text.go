@@ -35,6 +35,7 @@ func (s *Source) readText(o Options) error {
 	if err != nil {
 		return err
 	}
+	s.Encoding = strings.ToLower(encoding)
 	t, notes := &textReader{s: s, o: o}, len(s.Notes)
 	if err := t.open(encoding, o.HeaderRow); err != nil {
 		return err
@@ -54,6 +55,7 @@ func (s *Source) readText(o Options) error {
 		}
 	}
 	s.Reader, s.Format, s.separator = t, CSV, t.Separator()
+	s.HeaderRow = t.HeaderRow
 	if s.separator == '\t' {
 		s.Format = TSV
 	}

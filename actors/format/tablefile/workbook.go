@@ -56,6 +56,7 @@ func (s *Source) readWorkbook(name string, o Options) error {
 	if err := w.chooseSheet(s, name, o); err != nil {
 		return err
 	}
+	s.HeaderRow = w.sheet.HeaderRow
 	s.DiffersFromEarlier = o.Sheet == "" && s.Sheet != s.Sheets[0] || w.sheet.DiffersFromEarlier()
 	if o.HeaderRow == 0 && w.sheet.HeaderRow > w.sheet.FirstRow() {
 		s.Note("row %d is taken as the header, and the rows above it are not read as data: to change that, use %s",

@@ -272,7 +272,8 @@ func (s *Shares) admit(tenant string, priority, n, bytes int) (again time.Durati
 		}
 		if h.bytes.left < bytes {
 			err := fault.New(fault.Overloaded, "quota.admit", tenant, "%w: the limit is %d bytes for tasks, results and files, and %d more do not fit", OverBytes, most, bytes).
-				WithRemedy("delete tasks and files that you no longer need (DELETE /v1/tasks/{id}, /v1/files/{id}), configure retention, or ask the operator for a larger quota")
+				WithRemedy("delete tasks, jobs and files that you no longer need, configure retention, " +
+					"or ask the operator for a larger quota")
 			return max(leaseFor, time.Second), quota.NewFull("bytes", false, err)
 		}
 	}

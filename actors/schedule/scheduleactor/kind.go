@@ -29,6 +29,9 @@ type (
 	Fire struct { // now, whatever the plan says
 		Request string `json:"request"` // a repeat of it changes nothing
 	}
+	Change struct { // the plan; the runs so far and a pause stay
+		Plan *schedule.Plan `json:"plan"`
+	}
 )
 
 // Report is what a driver decided or did on the state that it saw. Another state by now refuses it with a conflict.
@@ -46,7 +49,7 @@ var spec = &resourceactor.Spec[schedule.State, schedule.Fact]{
 	Phase:  func(s schedule.State) resource.Phase { return phases[s.Phase] },
 	Change: change,
 	Create: Create{}, Report: Report{},
-	Other: map[string]resourceactor.Message[schedule.State, schedule.Fact]{"fire": Fire{}},
+	Other: map[string]resourceactor.Message[schedule.State, schedule.Fact]{"fire": Fire{}, "change": Change{}},
 }
 
 // phases translates the names that schedules have for their phases in snapshots and in the API.
@@ -79,6 +82,24 @@ func (m Create) Event(c *turn) (schedule.Fact, error) {
 
 // Same implements resourceactor.Creation.
 func (m Create) Same(s schedule.State) bool { return s.Plan.Same(m.Plan) }
+
+// Handle replaces the plan. Times of the old plan that are due and have not fired are left out.
+func (m Change) Handle(c *turn) {
+	s := c.State()
+	switch {
+	case m.Plan == nil || (m.Plan.Job == nil) != (s.Plan.Job == nil):
+		c.Refuse(fault.New(fault.Invalid, "schedule.change", "job", "cannot replace a task, or be replaced by one").
+			WithRemedy("create another schedule"))
+	case s.Plan.Same(m.Plan):
+		c.Reply(s)
+	default:
+		f := schedule.Fact{Event: schedule.EventChanged, At: c.Now(), Plan: m.Plan}
+		if s.Phase == schedule.Active {
+			f.Next = m.Plan.Next(c.Now())
+		}
+		resourceactor.Commit(c, f)
+	}
+}
 
 // Handle starts a manual run, unless the request has started one already.
 func (m Fire) Handle(c *turn) {

@@ -1,6 +1,7 @@
 package scheduleactor
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -28,6 +29,7 @@ type Options struct {
 	Submit func(ctx context.Context, id string, spec *task.Spec) error // makes a task; the same again is harmless
 	Ended  func(ctx context.Context, id string) (bool, error)          // tells whether a task is final
 	Check  func(ctx context.Context, spec *task.Spec) error            // refuses, for whom ctx is, a task that could only fail
+	Edits  func(what string) error                                     // refuses a Change while not all nodes know it
 	Jobs   *Jobs
 	Now    func() time.Time
 	Log    *slog.Logger
@@ -70,6 +72,20 @@ func (s *Schedules) Create(ctx context.Context, p schedule.Plan) (schedule.State
 		return schedule.State{}, spec.TooMany(p.Name)
 	}
 	return s.Add(ctx, p.Name, Create{Plan: &p, Life: entity.NewLife()})
+}
+
+// Say sends a message to a schedule. It checks the plan of a Change as Create does.
+func (s *Schedules) Say(ctx context.Context, name string, msg any) (schedule.State, error) {
+	if m, ok := msg.(Change); ok {
+		err := m.Plan.Validate()
+		if err == nil {
+			err = cmp.Or(s.o.Edits("changing a schedule"), s.check(ctx, m.Plan))
+		}
+		if err != nil {
+			return schedule.State{}, err
+		}
+	}
+	return s.Manager.Say(ctx, name, msg)
 }
 
 func (s *Schedules) check(ctx context.Context, p *schedule.Plan) error {

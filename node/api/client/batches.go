@@ -17,22 +17,23 @@ import (
 
 // Batch is a batch as the node has it, in the form of OpenAI's API.
 type Batch struct {
-	ID           string  `json:"id"`
-	Status       string  `json:"status"`
-	Endpoint     string  `json:"endpoint"`
-	InputFileID  string  `json:"input_file_id"`
-	OutputFileID *string `json:"output_file_id"`
-	ErrorFileID  *string `json:"error_file_id"`
-	CreatedAt    int64   `json:"created_at"`
-	ExpiresAt    int64   `json:"expires_at"`
-	InProgressAt int64   `json:"in_progress_at"` // 0: not yet
-	CompletedAt  int64   `json:"completed_at"`
-	FailedAt     int64   `json:"failed_at"`
-	ExpiredAt    int64   `json:"expired_at"`
-	CancelledAt  int64   `json:"cancelled_at"`
-	Paused       bool    `json:"paused"`
-	Budget       string  `json:"budget"`  // "": none
-	Waiting      string  `json:"waiting"` // why it waits for its budget, or for a cap of its tenant
+	ID           string    `json:"id"`
+	Status       string    `json:"status"`
+	Endpoint     string    `json:"endpoint"`
+	InputFileID  string    `json:"input_file_id"`
+	OutputFileID *string   `json:"output_file_id"`
+	ErrorFileID  *string   `json:"error_file_id"`
+	CreatedAt    int64     `json:"created_at"`
+	ExpiresAt    int64     `json:"expires_at"`
+	InProgressAt int64     `json:"in_progress_at"` // 0: not yet
+	CompletedAt  int64     `json:"completed_at"`
+	FailedAt     int64     `json:"failed_at"`
+	ExpiredAt    int64     `json:"expired_at"`
+	CancelledAt  int64     `json:"cancelled_at"`
+	Paused       bool      `json:"paused"`
+	Budget       string    `json:"budget"`  // "": none
+	Waiting      string    `json:"waiting"` // why it waits for its budget, or for a cap of its tenant
+	Why          *BatchWhy `json:"why"`     // nil while it makes progress
 	Counts       struct {
 		Total     int64 `json:"total"`
 		Completed int64 `json:"completed"`
@@ -344,4 +345,10 @@ func (c *Client) copyTo(ctx context.Context, path, id string, w io.Writer) (http
 			WithRemedy("the output file is incomplete: repeat the request")
 	}
 	return resp.Header, nil
+}
+
+// BatchWhy says why a batch makes no progress.
+type BatchWhy struct {
+	Code string `json:"code"` // such as engine_down or model_loading
+	Text string `json:"text"`
 }

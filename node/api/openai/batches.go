@@ -27,10 +27,18 @@ type Batches interface {
 	Retry(ctx context.Context, id, of string, again batch.Again) (batch.Item, error)
 	Used(ctx context.Context, file string) (batch string, err error) // by one that has not ended
 
+	Newest(ctx context.Context, id string) (batch.Item, error)
+	ListLatest(ctx context.Context, after string, limit int) (page []batch.Item, more bool, err error)
+	Rename(ctx context.Context, id, name string) (batch.Item, error)
+	Delete(ctx context.Context, id string) error
+	CountRows(ctx context.Context, items []batch.Item) []*batch.RowCounts
+	Filename(ctx context.Context, s *batch.State) string
+
 	Preview(ctx context.Context, file string, rows int, read tablefile.Options) (*batch.Preview, error)
 	Content(ctx context.Context, id, format string) (*batch.Content, error)
 
 	Rows(ctx context.Context, id string, query batch.RowQuery) (*batch.RowPage, error)
+	FileRows(ctx context.Context, file string, read tablefile.Options, query batch.RowQuery) (*batch.RowPage, error)
 	Evaluate(ctx context.Context, ids []string, query batch.EvaluationQuery) (*batch.Evaluation, error)
 	Correct(ctx context.Context, id string, cells []batch.Correction, start bool) (batch.Item, error)
 	Estimate(ctx context.Context, file string, t *batch.Table) (*batch.Estimate, error)
@@ -48,6 +56,8 @@ func (s *server) batchRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /v1/batches", s.createBatch)
 	mux.HandleFunc("GET /v1/batches", s.listBatches)
 	mux.HandleFunc("GET /v1/batches/{id}", s.getBatch)
+	mux.HandleFunc("DELETE /v1/batches/{id}", s.deleteBatch)
+	mux.HandleFunc("POST /v1/batches/{id}/name", s.renameBatch)
 	mux.HandleFunc("POST /v1/batches/{id}/cancel", s.sayToBatch(batch.Cancel{}))
 	mux.HandleFunc("POST /v1/batches/{id}/pause", s.sayToBatch(batch.Pause{On: true}))
 	mux.HandleFunc("POST /v1/batches/{id}/resume", s.sayToBatch(batch.Pause{}))
@@ -73,6 +83,8 @@ type batchRequest struct {
 	Recipe        string            `json:"recipe" required:"false" doc:"Name of a saved recipe, instead of table. It uses the cache."`
 	DeleteInput   *bool             `json:"auto_delete_input_file" required:"false" doc:"Delete the input file when all lines have completed, as Z.ai's API does."`
 	Budget        string            `json:"budget" required:"false" doc:"Tokens like 2M tokens, or money like 12.50 USD. When its lines have used this much, the batch waits for a higher budget."`
+
+	Name string `json:"name" required:"false" maxLength:"200" doc:"For people."`
 }
 
 type expiresAfter struct {
@@ -86,7 +98,7 @@ func (q *batchRequest) header() (*batch.Header, error) {
 	}
 	h := &batch.Header{InputFile: q.InputFileID, Endpoint: batch.CanonicalEndpoint(q.Endpoint), Window: string(q.Window),
 		Metadata: q.Metadata, MixedModels: q.MixedModels, CallbackURL: q.CallbackURL, Priority: q.Priority, Table: q.Table,
-		DeleteInput: q.DeleteInput != nil && *q.DeleteInput, Budget: q.Budget}
+		DeleteInput: q.DeleteInput != nil && *q.DeleteInput, Budget: q.Budget, Name: q.Name}
 	for _, f := range []struct{ name, value string }{{"input_file_id", q.InputFileID}, {"endpoint", q.Endpoint}, {"completion_window", h.Window}} {
 		if f.value == "" && (q.Table == nil || f.name == "input_file_id") {
 			return nil, Invalid(f.name, "missing_required_parameter", "Missing required parameter: '%s'.", f.name)
@@ -142,6 +154,11 @@ type batchObject struct {
 
 	Job         *jobObject `json:"job,omitempty" doc:"Of a table that uses the answer cache."`
 	PauseReason string     `json:"pause_reason,omitempty" doc:"Why the batch has paused itself. Resume it, or cancel it."`
+
+	Name      string           `json:"name,omitempty"`
+	Why       *batch.Obstacle  `json:"why,omitempty" doc:"Why the batch makes no progress."`
+	Filename  string           `json:"filename,omitempty" doc:"With latest: name of the input file."`
+	RowCounts *rowCountsObject `json:"row_counts,omitempty" doc:"With latest: rows of its table by state. Missing until they are counted."`
 }
 
 type batchErrors struct {
@@ -183,6 +200,7 @@ func batchOf(id string, s batch.State) batchObject {
 		CreatedAt: s.CreatedAt.Unix(), InProgressAt: unix(s.InProgressAt), ExpiresAt: unix(s.ExpiresAt), Metadata: h.Metadata,
 		CancellingAt: unix(s.CancelledAt), Paused: s.Paused, Priority: s.Priority, MixedModels: h.MixedModels, CallbackURL: h.CallbackURL, RetryOf: tenant.Bare(h.RetryOf), Table: h.Table}
 	o.TableNotes, o.Job, o.PauseReason = h.TableNotes, jobOf(&s), s.PauseReason
+	o.Name, o.Why = s.Name, s.Obstacle()
 	if s.CancelledAt.IsZero() {
 		o.FinalizingAt = unix(s.StoppedAt)
 	}
@@ -282,21 +300,18 @@ func idempotencyKey(r *http.Request) (string, error) {
 
 // answerBatch answers with what f returns, unless something is wrong already.
 func (s *server) answerBatch(w http.ResponseWriter, r *http.Request, id string, err error, f func() (batch.State, error)) {
-	var st batch.State
-	if err == nil {
-		st, err = f()
-	}
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	one := []batchObject{batchOf(id, st)}
-	s.explainCaps(r.Context(), one)
-	writeJSON(w, http.StatusOK, one[0])
+	s.answerRun(w, r, err, false, func() (batch.Item, error) {
+		st, err := f()
+		return batch.Item{ID: tenant.Own(r.Context(), id), State: st}, err
+	})
 }
 
 func (s *server) getBatch(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("id")
+	if latest, err := boolParameter(r, "latest"); latest || err != nil {
+		s.answerRun(w, r, err, true, func() (batch.Item, error) { return s.Batches.Newest(r.Context(), id) })
+		return
+	}
 	s.answerBatch(w, r, id, nil, func() (batch.State, error) { return s.Batches.Get(r.Context(), id) })
 }
 
@@ -324,22 +339,23 @@ func (s *server) prioritizeBatch(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
+type retryRequest struct {
+	Window   string         `json:"completion_window" required:"false"`
+	Priority *task.Priority `json:"priority" required:"false"`
+	Budget   string         `json:"budget" required:"false"`
+	Table    *batch.Table   `json:"table" required:"false" doc:"For a job: replaces its table object, also while it runs."`
+}
+
 func (s *server) retryBatch(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		Window   string         `json:"completion_window"`
-		Priority *task.Priority `json:"priority"`
-		Budget   string         `json:"budget"`
-	}
+	var q retryRequest
 	id, err := newBatchID(r)
 	if err == nil {
 		err = s.batchMay(w, r, &q)
 	}
-	var next batch.Item
-	if err == nil {
-		next, err = s.Batches.Retry(r.Context(), id, r.PathValue("id"), batch.Again{Window: q.Window, Priority: q.Priority,
-			Budget: q.Budget})
-	}
-	s.answerBatch(w, r, tenant.Bare(next.ID), err, func() (batch.State, error) { return next.State, nil })
+	s.answerRun(w, r, err, false, func() (batch.Item, error) {
+		again := batch.Again{Window: q.Window, Priority: q.Priority, Budget: q.Budget, Table: q.Table}
+		return s.Batches.Retry(r.Context(), id, r.PathValue("id"), again)
+	})
 }
 
 func (s *server) listBatches(w http.ResponseWriter, r *http.Request) {
@@ -353,16 +369,21 @@ func (s *server) listBatches(w http.ResponseWriter, r *http.Request) {
 		}
 		limit = n
 	}
-	page, more, err := s.Batches.List(r.Context(), query.Get("after"), limit)
+	read := s.Batches.List
+	latest, err := boolParameter(r, "latest")
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	list := pageOf[batchObject]{Object: "list", Data: make([]batchObject, len(page)), HasMore: more}
-	for i, x := range page {
-		list.Data[i] = batchOf(tenant.Bare(x.ID), x.State)
+	if latest {
+		read = s.Batches.ListLatest
 	}
-	s.explainCaps(r.Context(), list.Data)
+	page, more, err := read(r.Context(), query.Get("after"), limit)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	list := pageOf[batchObject]{Object: "list", Data: s.objectsOf(r.Context(), page, latest), HasMore: more}
 	if n := len(page); n > 0 {
 		list.FirstID, list.LastID = &list.Data[0].ID, &list.Data[n-1].ID
 	}

@@ -98,11 +98,16 @@ func (s scribe) batches() {
 	one := s.of(batchObject{})
 	key := idempotent("Requests with the same key and body return the same batch.")
 	s.add("create-batch", "POST", "/v1/batches", "Create a batch from a file of requests", s.of(batchRequest{}), one, key)
-	s.add("batches", "GET", "/v1/batches", "List batches, newest first", nil, s.of(pageOf[batchObject]{}), paged(batch.ListMax)...)
-	s.add("batch", "GET", "/v1/batches/{id}", "Get a batch with its progress", nil, one, named("batch"))
+	latest := query("latest", "Of a job, show only the newest run. Adds filename and row_counts.", &huma.Schema{Type: "boolean"})
+	s.add("batches", "GET", "/v1/batches", "List batches, newest first", nil, s.of(pageOf[batchObject]{}),
+		append(paged(batch.ListMax), latest)...)
+	s.add("batch", "GET", "/v1/batches/{id}", "Get a batch with its progress", nil, one, named("batch"), latest)
 	s.add("cancel-batch", "POST", "/v1/batches/{id}/cancel", "Cancel a batch", nil, one, named("batch"))
 	s.add("pause-batch", "POST", "/v1/batches/{id}/pause", "Pause a batch", nil, one, named("batch"))
 	s.add("resume-batch", "POST", "/v1/batches/{id}/resume", "Resume a paused batch", nil, one, named("batch"))
+	s.add("rename-batch", "POST", "/v1/batches/{id}/name", "Rename a batch or a job", s.of(nameRequest{}), one, named("batch"))
+	s.add("delete-batch", "DELETE", "/v1/batches/{id}", "Cancel and delete a batch, with all runs of its job", nil, s.of(deletedBatch{}),
+		named("batch"))
 	s.add("batch-budget", "POST", "/v1/batches/{id}/budget", "Change the budget of a batch", s.of(budgetRequest{}), one, named("batch"))
 	s.add("batch-priority", "POST", "/v1/batches/{id}/priority", "Set the priority of lines that are not tasks yet", s.of(priorityRequest{}), one, named("batch"))
 	file := map[string]*huma.MediaType{"application/octet-stream": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}
@@ -110,31 +115,51 @@ func (s scribe) batches() {
 		"cells without an answer are empty. The column errors has the reasons of failed cells", nil, file, named("batch"),
 		query("format", "Default: the format of the input.", &huma.Schema{Type: "string", Enum: formats()}))
 	lowest, highest := 0.0, float64(batch.PreviewMax)
-	s.add("file-table", "GET", "/v1/files/{id}/table", "Get the columns and the first rows of a table", nil, s.of(batch.Preview{}), named("file"),
-		query("rows", "Number of rows.", &huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batch.PreviewRows}),
-		query("sheet", "Sheet of a workbook. Default: the first visible one with text.", text),
-		query("encoding", "Character set of a text file. Default: it is detected.", text),
-		query("header_row", "Row with the column names, from 1. Default: a guess.", &huma.Schema{Type: "integer", Minimum: &lowest}),
-		query("no_header", "The first row is data.", &huma.Schema{Type: "boolean"}))
+	s.add("file-table", "GET", "/v1/files/{id}/table", "Get the columns and the first rows of a table", nil, s.of(batch.Preview{}),
+		readParams(named("file"), query("rows", "Number of rows.",
+			&huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batch.PreviewRows}))...)
 	s.add("retry-batch", "POST", "/v1/batches/{id}/retry", "Create a batch from the lines that did not complete", nil, one, named("batch"), key)
+	s.doc.Paths["/v1/batches/{id}/retry"].Post.RequestBody = &huma.RequestBody{Content: s.of(retryRequest{})}
 	s.jobs()
 }
 
-func (s scribe) jobs() {
+// readParams adds the parameters that say how a file is read.
+func readParams(others ...*huma.Param) []*huma.Param {
+	return append(others,
+		query("sheet", "Sheet of a workbook. Default: the first visible one with text.", text),
+		query("encoding", "Character set of a text file. Default: it is detected.", text),
+		query("header_row", "Row with the column names, from 1. Default: a guess.", &huma.Schema{Type: "integer", Minimum: new(0.0)}),
+		query("no_header", "The first row is data.", &huma.Schema{Type: "boolean"}))
+}
+
+// rowParams are the parameters of a page of rows.
+func rowParams(id *huma.Param) []*huma.Param {
 	lowest, highest, flag := 0.0, float64(batch.RowsMax), &huma.Schema{Type: "boolean"}
-	states := &huma.Schema{Type: "string"}
-	for _, state := range batch.RowStates {
+	states, position := &huma.Schema{Type: "string"}, &huma.Schema{Type: "integer", Minimum: &lowest}
+	for _, state := range batch.RowFilters {
 		states.Enum = append(states.Enum, state)
 	}
-	s.add("batch-rows", "GET", "/v1/batches/{id}/rows", "Get rows of the table of a batch, with the state of each cell",
-		nil, s.of(batch.RowPage{}), named("batch"),
-		query("after", "Number of the row before the first one.", &huma.Schema{Type: "integer", Minimum: &lowest}),
+	return []*huma.Param{id,
+		query("offset", "Position of the first row among the sorted rows that match, from 0.", position),
+		query("after", "Instead of offset and sort: number of the row before the first one.", position),
 		query("limit", "Number of rows.", &huma.Schema{Type: "integer", Minimum: &lowest, Maximum: &highest, Default: batch.RowsDefault}),
-		query("state", "Only rows in this state.", states),
+		query("sort", "Column by which the rows are sorted. Empty cells come last.", text),
+		query("desc", "Sort in descending order.", flag),
+		query("state", "Only rows in this state, or with a doubtful answer.", states),
 		query("search", "Only rows with this text in a cell, in any letter case.", text),
 		query("column", "The column for search or value.", text),
 		query("value", "Only rows with exactly this text in the column.", text),
-		query("counts", "Count all rows by their state. This reads the whole table.", flag))
+		query("counts", "Count all rows by their state.", flag),
+		query("summary", "Describe the values of each column.", flag),
+		query("prompts", "Add the prompt and the task of each answer.", flag)}
+}
+
+func (s scribe) jobs() {
+	lowest, flag := 0.0, &huma.Schema{Type: "boolean"}
+	s.add("batch-rows", "GET", "/v1/batches/{id}/rows", "Get rows of the table of a batch, with the state of each cell",
+		nil, s.of(batch.RowPage{}), rowParams(named("batch"))...)
+	s.add("file-rows", "GET", "/v1/files/{id}/rows", "Get rows of an uploaded table",
+		nil, s.of(batch.RowPage{}), readParams(rowParams(named("file"))...)...)
 	s.add("batch-evaluation", "GET", "/v1/batches/{id}/evaluation", "Score a table job against its known answers",
 		nil, s.of(batch.Evaluation{}), named("batch"),
 		query("compare", "Id of another job on the same rows. Repeat the parameter for further jobs.", text),

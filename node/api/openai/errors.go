@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/open-autoglm/autoglm/actors/batch/columns"
 	"github.com/open-autoglm/autoglm/actors/quota/quotaactor"
 	"github.com/open-autoglm/autoglm/node/api/wire"
 	"github.com/open-autoglm/autoglm/persistence/fault"
@@ -20,6 +21,8 @@ type Error struct {
 	Type    string  `json:"type"`
 	Param   *string `json:"param"`
 	Code    *string `json:"code"`
+
+	Suggestion string `json:"suggestion,omitempty" required:"false" doc:"With the code unknown_column: the most similar column, if any."`
 
 	final      bool // a client must not try again, although the status says that it may
 	retryAfter int  // seconds; 0: not said
@@ -80,6 +83,9 @@ func ErrorOf(err error) *Error {
 		e.Type = typeRequest
 		if e.Status == http.StatusUnprocessableEntity { // of a field, which OpenAI has as 400
 			e.Status, e.Param = http.StatusBadRequest, some(strings.TrimPrefix(field, inTask))
+		}
+		if unknown, ok := errors.AsType[*columns.UnknownError](err); ok {
+			e.Code, e.Suggestion = some("unknown_column"), unknown.Nearest
 		}
 		if field == "model" {
 			e.Status, e.Code = http.StatusNotFound, some("model_not_found")

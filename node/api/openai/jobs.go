@@ -14,6 +14,7 @@ import (
 
 func (s *server) jobRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /v1/batches/{id}/rows", s.batchRows)
+	mux.HandleFunc("GET /v1/files/{id}/rows", s.fileRows)
 	mux.HandleFunc("GET /v1/batches/{id}/evaluation", s.batchEvaluation)
 	mux.HandleFunc("POST /v1/batches/{id}/cells", s.correctCells)
 	mux.HandleFunc("POST /v1/files/{id}/estimate", s.estimateTable)
@@ -56,12 +57,15 @@ func boolParameter(r *http.Request, name string) (bool, error) {
 	return value, nil
 }
 
-func rowQuery(r *http.Request) (q batch.RowQuery, err error) {
-	if err := known(r, "after", "limit", "state", "search", "column", "value", "counts"); err != nil {
+// rowQuery reads the parameters of a page of rows. The route has the further parameters in others.
+func rowQuery(r *http.Request, others ...string) (q batch.RowQuery, err error) {
+	names := append([]string{"offset", "after", "limit", "sort", "desc", "state", "search", "column", "value", "counts", "summary",
+		"prompts"}, others...)
+	if err := known(r, names...); err != nil {
 		return q, err
 	}
 	query := r.URL.Query()
-	q.State, q.Search, q.Column = query.Get("state"), query.Get("search"), query.Get("column")
+	q.State, q.Search, q.Column, q.Sort = query.Get("state"), query.Get("search"), query.Get("column"), query.Get("sort")
 	if query.Has("value") {
 		q.Value = new(query.Get("value"))
 	}
@@ -71,8 +75,15 @@ func rowQuery(r *http.Request) (q batch.RowQuery, err error) {
 	if q.Limit, err = strconv.Atoi(cmp.Or(query.Get("limit"), strconv.Itoa(batch.RowsDefault))); err != nil {
 		return q, Invalid("limit", "", "'limit' is %.40q: use 0 to %d", query.Get("limit"), batch.RowsMax)
 	}
-	q.Counts, err = boolParameter(r, "counts")
-	return q, err
+	if q.Offset, err = strconv.ParseUint(cmp.Or(query.Get("offset"), "0"), 10, 63); err != nil {
+		return q, Invalid("offset", "", "'offset' is %.40q: use a position, from 0", query.Get("offset"))
+	}
+	for name, flag := range map[string]*bool{"desc": &q.Descending, "counts": &q.Counts, "summary": &q.Summary, "prompts": &q.Prompts} {
+		if *flag, err = boolParameter(r, name); err != nil {
+			return q, err
+		}
+	}
+	return q, nil
 }
 
 // answerCostly answers with what f returns, unless something is wrong already. f reads a table.
@@ -102,6 +113,14 @@ func (s *server) batchRows(w http.ResponseWriter, r *http.Request) {
 			page.Batch = tenant.Bare(page.Batch)
 		}
 		return page, err
+	})
+}
+
+func (s *server) fileRows(w http.ResponseWriter, r *http.Request) {
+	query, errQuery := rowQuery(r, readParameters...)
+	read, err := readOptions(r)
+	s.answerCostly(w, r, cmp.Or(errQuery, err), func() (any, error) {
+		return s.Batches.FileRows(r.Context(), r.PathValue("id"), read, query)
 	})
 }
 

@@ -26,6 +26,9 @@ type Deps struct {
 
 	Capped func(ctx context.Context) string // why caps make the caller's tasks wait; may be nil
 
+	// WhyStalled returns a function that says why the lines of a batch do not run. It may be nil.
+	WhyStalled func(ctx context.Context) func(*batch.State) *batch.Obstacle
+
 	Log     *slog.Logger
 	Limits  func() Limits // those in force
 	Started time.Time     // of the node

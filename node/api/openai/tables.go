@@ -49,20 +49,29 @@ func known(r *http.Request, names ...string) error {
 	return nil
 }
 
-// previewQuery reads the parameters of a preview.
-func previewQuery(r *http.Request) (rows int, read tablefile.Options, err error) {
-	if err := known(r, "rows", "sheet", "encoding", "header_row", "no_header"); err != nil {
-		return 0, read, err
-	}
+// readParameters say how a file is read.
+var readParameters = []string{"sheet", "encoding", "header_row", "no_header"}
+
+func readOptions(r *http.Request) (read tablefile.Options, err error) {
 	query := r.URL.Query()
 	read.Sheet, read.Encoding = query.Get("sheet"), query.Get("encoding")
-	if rows, err = strconv.Atoi(cmp.Or(query.Get("rows"), strconv.Itoa(batch.PreviewRows))); err != nil {
-		return 0, read, Invalid("rows", "", "'rows' is %.40q: use 0 to %d", query.Get("rows"), batch.PreviewMax)
-	}
 	if read.HeaderRow, err = strconv.Atoi(cmp.Or(query.Get("header_row"), "0")); err != nil {
-		return 0, read, Invalid("header_row", "", "'header_row' is %.40q: use the number of a row, from 1", query.Get("header_row"))
+		return read, Invalid("header_row", "", "'header_row' is %.40q: use the number of a row, from 1", query.Get("header_row"))
 	}
 	read.NoHeader, err = boolParameter(r, "no_header")
+	return read, err
+}
+
+// previewQuery reads the parameters of a preview.
+func previewQuery(r *http.Request) (rows int, read tablefile.Options, err error) {
+	if err := known(r, append([]string{"rows"}, readParameters...)...); err != nil {
+		return 0, read, err
+	}
+	text := r.URL.Query().Get("rows")
+	if rows, err = strconv.Atoi(cmp.Or(text, strconv.Itoa(batch.PreviewRows))); err != nil {
+		return 0, read, Invalid("rows", "", "'rows' is %.40q: use 0 to %d", text, batch.PreviewMax)
+	}
+	read, err = readOptions(r)
 	return rows, read, err
 }
 

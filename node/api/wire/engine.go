@@ -175,4 +175,13 @@ type EnginePull struct {
 type Engines struct {
 	Engines []EngineEntry     `json:"engines" nullable:"false"`
 	Silent  map[string]string `json:"silent,omitempty" doc:"Nodes that did not answer or did not carry out the change, with the reason."`
+
+	Recommended []RecommendedModel `json:"recommended,omitempty" doc:"In a list: chat models that fit into the free memory of this node."`
+}
+
+// RecommendedModel is a model that an embedded engine can pull.
+type RecommendedModel struct {
+	Reference string `json:"reference" doc:"For spec.path."`
+	Bytes     int64  `json:"bytes" doc:"Approximate size of its file."`
+	Tested    bool   `json:"tested" doc:"This project has pulled the model and checked its answers."`
 }

@@ -20,6 +20,16 @@ type Status struct {
 	Queues      []Queue          `json:"queues" nullable:"false" doc:"Waiting tasks by model."`
 	Engines     []Engine         `json:"engines" nullable:"false" doc:"Engines of the node. Keys without access to /v1/engines see only the name and health of each model."`
 	Disk        Disk             `json:"disk"`
+
+	ShippedOnly bool         `json:"shipped_only,omitempty" doc:"The small shipped model is the only one for chat completions."`
+	Nodes       []StatusNode `json:"nodes,omitempty" doc:"All nodes of a cluster, also those that are down. Only for the operator."`
+}
+
+// StatusNode is a node of the cluster as gossip knows it.
+type StatusNode struct {
+	Name  string `json:"name"`
+	State string `json:"state" enum:"alive,stopping,leaving,gone"`
+	URL   string `json:"url,omitempty" doc:"Of its API and its dashboard, with the scheme of this request."`
 }
 
 // TenantLoad is what a tenant has in the cluster.

@@ -109,6 +109,9 @@ type Brief struct {
 	RetriedAs string            `json:"retried_as,omitempty" doc:"Id of the task that retries this failed one."`
 	Batch     string            `json:"batch_id,omitempty" doc:"Batch of the task, if it is a line of a batch."`
 	CustomID  string            `json:"custom_id,omitempty" doc:"custom_id of the line, if the task is a line of a batch."`
+
+	Prompt string `json:"prompt,omitempty" doc:"With excerpts: the first 200 characters of the prompt or of the last message."`
+	Answer string `json:"answer,omitempty" doc:"With excerpts: the first 200 characters of the answer."`
 }
 
 // BriefOf shows a record in a list.

@@ -88,7 +88,7 @@ func (c *server) open(q *openRequest) (*description, error) {
 	}
 	c.source = s
 	d := &description{Format: s.Format, Sheet: s.Sheet, Hint: s.Hint, Sheets: s.Sheets, Header: s.Header, Extensions: map[string]string{}}
-	d.DiffersFromEarlier = s.DiffersFromEarlier
+	d.DiffersFromEarlier, d.HeaderRow, d.Encoding = s.DiffersFromEarlier, s.HeaderRow, s.Encoding
 	for _, format := range tablefile.Formats() {
 		d.Extensions[format] = s.Extension(format)
 	}

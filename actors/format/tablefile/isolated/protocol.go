@@ -70,6 +70,8 @@ type description struct {
 	Sheets, Header      []string
 	Extensions          map[string]string // by format
 	DiffersFromEarlier  bool
+	HeaderRow           int
+	Encoding            string
 }
 
 // frame holds rows of texts.

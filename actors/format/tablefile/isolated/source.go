@@ -35,6 +35,7 @@ func Open(ctx context.Context, f tablefile.File, name string, o tablefile.Option
 	}
 	s, d := r.source, opened.Table
 	s.Format, s.Sheet, s.Sheets, s.Header, s.Hint, r.extensions = d.Format, d.Sheet, d.Sheets, d.Header, d.Hint, d.Extensions
+	s.HeaderRow, s.Encoding = d.HeaderRow, d.Encoding
 	s.DiffersFromEarlier = d.DiffersFromEarlier
 	return s, nil
 }
