@@ -5,7 +5,7 @@ import "math"
 // levels is the number of ranges into which doubts are divided: four for each power of 2.
 const levels = 64
 
-const fading = 0.75 // An observation keeps this share of its weight when the classifier changes.
+const fading = 0.85 // An observation keeps this share of its weight when the classifier changes.
 
 // calibration estimates from the asked items how often a proposal with a given doubt is wrong.
 type calibration [levels]tries
@@ -31,13 +31,13 @@ func (c *calibration) fade() {
 }
 
 // errorRates returns the error rate of each level by isotonic regression, so that more doubt never
-// means fewer errors. Half an error is added at the lowest level, since no proposal is certain.
-func (c *calibration) errorRates() (rates [levels]float64) {
+// means fewer errors. It adds prior errors at the lowest level, since no proposal is certain.
+func (c *calibration) errorRates(prior float64) (rates [levels]float64) {
 	type block struct {
 		tries
 		first int
 	}
-	blocks := []block{{tries: tries{1, 0.5}}}
+	blocks := []block{{tries: tries{2 * prior, prior}}}
 	for i, t := range c {
 		if t.all == 0 {
 			continue

@@ -127,7 +127,7 @@ func TestRoundsAreReproducible(t *testing.T) {
 		result := tb.fill(t, seed, (*audit).wrongAtMost)
 		return crc32.ChecksumIEEE(fmt.Append(nil, tb.rounds, *result))
 	}
-	assert.Equal(t, uint32(0x26c25605), checksum(1))
+	assert.Equal(t, uint32(0x153057b3), checksum(1))
 	assert.NotEqual(t, checksum(1), checksum(2))
 }
 

@@ -10,7 +10,7 @@ const (
 	classesMax = 500 // The classifier never proposes further values.
 	epochs     = 4   // It is the number of passes over the examples after each round.
 	// strength is the inverse of the L2 penalty, like C in scikit-learn.
-	strength = 40
+	strength = 100
 )
 
 // classifier is a multinomial logistic regression. It is trained by stochastic dual coordinate

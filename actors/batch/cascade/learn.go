@@ -11,7 +11,7 @@ const (
 	examplesMax       = 20_000 // Training ends when the model has answered so many questions.
 	learningRoundsMax = 100    // Training also ends after so many rounds, in case most answers fail.
 	// patience is the number of rounds whose questions an audit may be expected to need.
-	patience = 3
+	patience = 2.2
 )
 
 // auditRisks divides the probability of missing the accuracy among the audits. A classifier that
@@ -82,7 +82,7 @@ func (r *run) learn(ctx context.Context, c *classifier, risk float64) error {
 		r.sortByPriority(candidates)
 		size := min(r.roundMax(), candidatesMax/4)
 		p := makePlan(r.outlooks(candidates), r.budget, -log(risk))
-		if p.slack > 0 && p.cost() <= patience*size {
+		if p.slack > 0 && float64(p.cost()) <= patience*float64(size) {
 			break
 		}
 		doubtful := min(size-size/randomShare, len(candidates))

@@ -5,7 +5,11 @@ import (
 	"sort"
 )
 
-const betMax = 0.9 // A wrong draw then divides the evidence by at most 10.
+const (
+	betMax = 0.9 // A wrong draw then divides the evidence by at most 10.
+	// caution lowers each bet, because an audit tends to begin when the outlook is too hopeful.
+	caution = 0.8
+)
 
 // outlook estimates the state of the open items.
 type outlook struct{ items, cells, wrong float64 }
@@ -59,11 +63,11 @@ func (o outlook) evidence(n, budget int) float64 {
 	return float64(n) * gap * gap / (2 * between * (1 - between))
 }
 
-// bet returns the bet that lets the evidence grow fastest if the outlook and the slack are right.
+// bet returns a little less than the bet with which the expected evidence grows fastest.
 func (o outlook) bet(slack float64) float64 {
 	if slack <= 0 {
 		return 0
 	}
 	excluded := min(0.5, (o.wrong+slack)/o.cells)
-	return min(betMax, slack/o.cells/(excluded*(1-excluded)))
+	return min(betMax, caution*slack/o.cells/(excluded*(1-excluded)))
 }

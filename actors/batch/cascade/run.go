@@ -10,7 +10,7 @@ import (
 
 const (
 	itemsMin    = 150 // A smaller table leaves almost nothing after a first round and an audit.
-	randomShare = 6   // At least one in so many questions of a round is about a random item.
+	randomShare = 8   // At least one in so many questions of a round is about a random item.
 	growth      = 7   // A round adds one question for so many earlier ones.
 
 	// A value is an index into run.names, or one of these.
@@ -124,7 +124,8 @@ func (r *run) roundMax() int { return max(r.roundMin(), r.asked/growth) }
 // outlooks estimates the state of the open items now, and after more and more of the candidates
 // have been asked in their order. The candidates are all open items, or a uniform sample of them.
 func (r *run) outlooks(candidates []int) []outlook {
-	rates := r.calibration.errorRates()
+	// A larger table gets a more cautious estimate, because a premature audit is longer there.
+	rates := r.calibration.errorRates(min(1, 0.4+float64(len(r.Weights))/15_000))
 	var outlooks []outlook
 	var rest outlook
 	next := len(candidates) - 1

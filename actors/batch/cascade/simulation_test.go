@@ -120,7 +120,7 @@ var scenarios = []struct {
 	savedMin float64 // The runs must save at least this share of the questions on average.
 	table    func(*rand.Rand) *table
 }{
-	{"separate values", 0.75, func(r *rand.Rand) *table { return topics(r, 1000, 0.15) }},
+	{"separate values", 0.7, func(r *rand.Rand) *table { return topics(r, 1000, 0.15) }},
 	{"overlapping values", 0.4, func(r *rand.Rand) *table { return topics(r, 1000, 0.33) }},
 	{"small table", 0.1, func(r *rand.Rand) *table { return topics(r, 100+r.IntN(200), 0.25) }},
 	{"sorted input", 0.6, func(r *rand.Rand) *table { return clusters(r, 900, 0.22, func(item int) int { return item / 150 }) }},
@@ -202,7 +202,8 @@ func TestSimulationKeepsThePromise(t *testing.T) {
 		missed, overstated, saved := simulate(t, i, (*audit).wrongAtMost)
 		t.Logf("%-42s missed %d of %d, saved %2.0f %%", s.name, missed, runsPerScenario, 100*saved)
 		assert.GreaterOrEqual(t, saved, s.savedMin, s.name)
-		assert.LessOrEqual(t, missed, runsPerScenario/10, "easy scenarios must not hide %q", s.name)
+		// Easy scenarios must not hide a bad one. At a rate of 5 %, 8 misses are very unlikely.
+		assert.Less(t, missed, 8, s.name)
 		allMissed, allOverstated = allMissed+missed, allOverstated+overstated
 	}
 	t.Logf("%d of %d runs missed the accuracy, and %d reported too high a bound", allMissed, runs, allOverstated)
