@@ -67,6 +67,14 @@ SALES ?= ../shared/data/chinook-sales.csv
 quality-report: build ## a report on SALES (chinook-sales.csv) with a real MODEL; a script recomputes each of its numbers
 	@python3 -B tools/measure/report.py bin/autoglm $(MODEL) $(SALES)
 
+.PHONY: accuracy accuracy-model
+ACCURACY = python3 -B tools/measure/accuracy.py bin/autoglm $(or $(DATA),../shared/data)
+accuracy: build ## questions that table --accuracy saves with the published labels as the model; DATA=FOLDER has banking77-train.csv
+	@$(ACCURACY)
+
+accuracy-model: build ## time and agreement of table --accuracy beside a full run, for a real MODEL and 1,500 messages from DATA
+	@$(ACCURACY) --model $(MODEL)
+
 BROKERS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/autoglm/brokers
 BROKERS_TEST = AUTOGLM_BROKERS='$(abspath $(BROKERS_DIR))' AUTOGLM_MESSAGES=$(or $(MESSAGES),5000) \
 	go test -exec '$(CURDIR)/tools/brokers/isolate.sh' -count=1 -v -parallel 1 -timeout 120m

@@ -125,6 +125,9 @@ func showBatch(app *cli.App, b *client.Batch) error {
 	if b.Counts.Total > 0 && !b.Final() {
 		line("left", b.Counts.Total-b.Counts.Completed-b.Counts.Failed)
 	}
+	if b.Job != nil && b.Job.Round != nil {
+		line("round", fmt.Sprintf("%s: %d of %d", roundLabel(b.Job.Round), b.Job.Round.Ended, b.Job.Round.Lines))
+	}
 	if r := b.Rate(time.Now()); r > 0 {
 		line("rate", strings.Replace(cli.Rate(r), "/", " lines/", 1))
 	}
@@ -147,6 +150,11 @@ func showBatch(app *cli.App, b *client.Batch) error {
 				where = fmt.Sprint("line ", e.Line)
 			}
 			line(where, e.Code+": "+cli.Cut(e.Message, 300))
+		}
+	}
+	if b.Job != nil {
+		for _, c := range b.Job.Cascades {
+			w.WriteString("\n" + strings.TrimSpace(cascadeText(c, len(c.Values), "")) + "\n")
 		}
 	}
 	_, err := io.WriteString(app.Out, w.String())
@@ -303,8 +311,7 @@ const batchEvery = 500 * time.Millisecond
 
 // watchBatch shows how far a batch is until it has ended, and then the batch. One that did not complete all its lines is an error.
 func watchBatch(ctx context.Context, app *cli.App, c *client.Client, id string) error {
-	var p *cli.Progress
-	var shown int64
+	progress := batchProgress{app: app}
 	notice := waitNotice{app: app}
 	tick := time.NewTicker(batchEvery)
 	defer tick.Stop()
@@ -313,18 +320,16 @@ func watchBatch(ctx context.Context, app *cli.App, c *client.Client, id string) 
 		if err != nil {
 			return err
 		}
-		if p == nil && b.Counts.Total > 0 {
-			p = app.NewProgress("ended", b.Counts.Total)
+		var round *client.Round
+		if b.Job != nil {
+			round = b.Job.Round
 		}
-		if p != nil {
-			p.Add(int(b.Counts.Completed + b.Counts.Failed - shown))
-			shown = b.Counts.Completed + b.Counts.Failed
+		if b.Counts.Total > 0 {
+			progress.show(round, "ended", b.Counts.Completed+b.Counts.Failed, b.Counts.Total)
 		}
 		notice.show(b)
 		if b.Final() {
-			if p != nil {
-				p.Done()
-			}
+			progress.done()
 			if err := showBatch(app, b); err != nil {
 				return err
 			}

@@ -19,6 +19,8 @@ func TestPython(t *testing.T) {
 	runPython(t, pythonWith(t), "AUTOGLM_SERVER=http://"+newTables(t).node.HTTPAddr(), "unittest")
 	runPython(t, pythonWith(t), "AUTOGLM_SCRIPTED_SERVER=http://"+newTables(t, scriptedEngine(t)).node.HTTPAddr(),
 		"unittest", "tests.test_answers")
+	runPython(t, pythonWith(t), "AUTOGLM_TOPIC_SERVER=http://"+newTables(t, topicEngines(t, nil)...).node.HTTPAddr(),
+		"unittest", "tests.test_accuracy")
 }
 
 // TestPythonLibraries runs the tests of the Python package with current versions of pandas, polars,
@@ -58,7 +60,7 @@ func TestPythonStyle(t *testing.T) {
 	cache := "--cache-dir=" + t.TempDir()
 	runPython(t, python, "", "mypy", cache)
 	var scripts []string
-	for _, name := range []string{"peers.py", "report.py", "check_report.py"} {
+	for _, name := range []string{"peers.py", "report.py", "check_report.py", "accuracy.py"} {
 		script, err := filepath.Abs("../../tools/measure/" + name)
 		require.NoError(t, err)
 		require.FileExists(t, script) // also makes go test run again after a change

@@ -50,6 +50,10 @@ with the name of a new one, it is replaced; a cell whose question fails keeps it
 A recipe holds questions and options in YAML. It can also give each question its own model, a
 condition and steps. Flags override or add to it.
 
+With --accuracy 0.95, the model is asked about as few rows as possible. A classifier on embeddings,
+or the cheaper --first-model, fills the others. An audit proves with 95 % confidence that at least
+this share of the cells equals what the model would have answered.
+
 The questions run as a job in the cluster. If this command is interrupted, run it again: it
 continues. The server keeps the answers, so that a question is asked once, also in later runs and
 by other clients (--fresh asks again).`
@@ -74,6 +78,7 @@ func newTable(app *cli.App) *cobra.Command {
 	flags.StringVar(&f.format, "format", "", "output `format`: "+strings.Join(tablefile.Formats(), ", "))
 	flags.StringVar(&f.given.Model, "model", "", "`name` of the model (default: the default model of the cluster)")
 	flags.IntVar(&f.given.Sample, "sample", 0, "ask only about `N` rows from all over the table, show the answers, and estimate the rest")
+	f.addAccuracyFlags(cmd)
 	ocrModelFlag(cmd, &f.documents.ocrModel)
 	cli.Complete(cmd, "format", tablefile.Formats()...)
 	return cmd
@@ -207,21 +212,10 @@ func (f *tableFlags) watchJob(ctx context.Context, app *cli.App) (tablerun.Count
 	if err := f.readDocuments(ctx, app); err != nil {
 		return tablerun.Count{}, err
 	}
-	var p *cli.Progress
-	shown := 0
-	f.job.Progress = func(n tablerun.Count) {
-		if p == nil {
-			p = app.NewProgress("answered", int64(n.Lines))
-		}
-		p.Label(labelOf(n))
-		p.Add(n.Ended - shown)
-		shown = n.Ended
-	}
-	n, err := f.job.Run(ctx)
-	if p != nil {
-		p.Done()
-	}
-	return n, err
+	progress := batchProgress{app: app}
+	defer progress.done()
+	f.job.Progress = func(n tablerun.Count) { progress.show(n.Round, labelOf(n), int64(n.Ended), int64(n.Lines)) }
+	return f.job.Run(ctx)
 }
 
 // stoppedError is the error of a job that has paused itself.
@@ -268,7 +262,13 @@ func (f *tableFlags) printSummary(app *cli.App, n tablerun.Count, took time.Dura
 		if n.Documents.Files > 0 {
 			summary["documents"] = n.Documents
 		}
+		if len(n.Cascades) > 0 {
+			summary["predicted"], summary["cascades"] = n.Predicted, n.Cascades
+		}
 		return app.PrintJSON(summary)
+	}
+	for _, c := range n.Cascades {
+		fmt.Fprint(app.Err, cascadeText(c, summaryValues, "autoglm batch get "+n.Job+" shows all"))
 	}
 	if f.documents.namedOutput {
 		defer fmt.Fprintln(app.Err, "the table is in", f.out)
@@ -325,8 +325,11 @@ func labelOf(n tablerun.Count) string {
 }
 
 func summaryOf(n tablerun.Count) string {
-	s := fmt.Sprintf("%d answered, %d failed, %d reused, %d the same as another cell; %d tokens in, %d out",
-		n.Answered, n.Failed, n.Reused, n.Same, n.InputTokens, n.OutputTokens)
+	s := fmt.Sprintf("%d answered, %d failed, %d reused, %d the same as another cell", n.Answered, n.Failed, n.Reused, n.Same)
+	if len(n.Cascades) > 0 {
+		s += fmt.Sprintf(", %d predicted", n.Predicted)
+	}
+	s += fmt.Sprintf("; %d tokens in, %d out", n.InputTokens, n.OutputTokens)
 	if n.Cost > 0 {
 		s += fmt.Sprintf("; cost %.2f", n.Cost)
 	}
@@ -384,6 +387,9 @@ func (f *tableFlags) showSample(ctx context.Context, app *cli.App, n tablerun.Co
 	e, err := f.job.Estimate(ctx)
 	if err == nil {
 		fmt.Fprintln(app.Err, estimateOf(e))
+		if len(n.Cascades) > 0 {
+			printNote(app, "the estimate assumes that the model answers all rows; the audit decides how many the accuracy saves")
+		}
 	}
 	return err
 }

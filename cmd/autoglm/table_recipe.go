@@ -68,6 +68,9 @@ func override(t, flags *batch.Table, given func(flag string) bool) {
 		"header-row":       func() { t.HeaderRow, t.NoHeader = flags.HeaderRow, flags.NoHeader },
 		"no-header":        func() { t.HeaderRow, t.NoHeader = flags.HeaderRow, flags.NoHeader },
 		"confidence":       func() { t.Confidence = flags.Confidence },
+		"accuracy":         func() { t.Accuracy = flags.Accuracy },
+		"first-model":      func() { t.FirstModel = flags.FirstModel },
+		"embedding-model":  func() { t.EmbeddingModel = flags.EmbeddingModel },
 		"fresh":            func() { t.Fresh = flags.Fresh },
 		"sample":           func() { t.Sample, t.Rows = min(flags.Sample, batch.SampleMax), 0 },
 		"max-tokens":       func() { t.MaxTokens = flags.MaxTokens },
@@ -151,7 +154,11 @@ var requestField = regexp.MustCompile(`^(4\d\d [A-Za-z ]+: )?'?(?:table\.)?(?:qu
 var fieldFlags = map[string]string{"questions": "--ask", "model": "--model", "system": "--system", "sample": "--sample",
 	"max_tokens": "--max-tokens", "temperature": "--temperature", "reasoning_effort": "--reasoning-effort", "params": "--param",
 	"completion_window": "--window", "priority": "--priority", "response_format": "the schema of --columns or --schema",
-	"collection": "--collection", "confidence": "--confidence"}
+	"collection": "--collection", "confidence": "--confidence",
+	"accuracy": "--accuracy", "first_model": "--first-model", "embedding_model": "--embedding-model"}
+
+// helperFlags replaces the fields that an error about --accuracy mentions.
+var helperFlags = strings.NewReplacer("first_model", "--first-model", "embedding_model", "--embedding-model")
 
 // inUserTerms makes an error about a field of the request name the flag or the recipe instead.
 func (f *tableFlags) inUserTerms(err error) error {
@@ -185,5 +192,9 @@ func (f *tableFlags) inUserTerms(err error) error {
 	if kind == fault.NotFound { // The API reports an unknown model in this way.
 		kind = fault.Invalid
 	}
-	return fault.New(kind, "table.ask", name, "%s", text[len(m[0]):]).WithRemedy("%s", fault.RemedyOf(err))
+	text, remedy := text[len(m[0]):], fault.RemedyOf(err)
+	if name == "--accuracy" {
+		text, remedy = helperFlags.Replace(text), helperFlags.Replace(remedy)
+	}
+	return fault.New(kind, "table.ask", name, "%s", text).WithRemedy("%s", remedy)
 }

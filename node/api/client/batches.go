@@ -127,6 +127,10 @@ type Table struct {
 	Confidence bool `json:"confidence,omitempty"` // add a column NAME_confidence for each choice
 
 	Evaluate *KnownAnswers `json:"evaluate,omitempty"` // only rows with a known answer; see Client.Evaluation
+
+	Accuracy       float64 `json:"accuracy,omitempty"`        // share of the cells that must agree with the model; 0: it answers all
+	FirstModel     string  `json:"first_model,omitempty"`     // predicts cells instead of a classifier
+	EmbeddingModel string  `json:"embedding_model,omitempty"` // "": the one that is served
 }
 
 // Question is asked about each row. One of Column, Columns and Schema names what its answer fills.
@@ -146,6 +150,10 @@ type Question struct {
 	Format json.RawMessage `json:"response_format,omitempty"` // as in a task; only with Column
 
 	Collection string `json:"collection,omitempty"` // whose documents answer the question
+
+	Accuracy       float64 `json:"accuracy,omitempty"`        // 0: that of the table
+	FirstModel     string  `json:"first_model,omitempty"`     // "": that of the table
+	EmbeddingModel string  `json:"embedding_model,omitempty"` // "": that of the table
 }
 
 // Parameters are the fields of the same names in each task of a table or a question.

@@ -20,6 +20,49 @@ type Job struct {
 	Plan       *Plan  `json:"plan"`       // nil until the server has read the table
 	Supplied   int64  `json:"supplied"`   // completed lines that needed no engine
 	Incomplete int64  `json:"incomplete"` // completed lines whose answer is cut off or empty
+
+	Round    *Round    `json:"round"`    // nil unless the job asks in rounds and has no Plan yet
+	Cascades []Cascade `json:"cascades"` // one for each question with an accuracy
+}
+
+// Round is a group of requests whose answers a job needs before it can decide what to ask next.
+type Round struct {
+	Number int    `json:"number"` // from 1
+	Step   string `json:"step"`   // embedding, first_model, model or pairs
+	Column string `json:"column"`
+	Lines  int64  `json:"lines"`
+	Ended  int64  `json:"ended"` // of Lines
+}
+
+// Cascade reports how a question with an accuracy was answered.
+type Cascade struct {
+	Question    int     `json:"question"` // position in Table.Questions
+	Column      string  `json:"column"`   // the first one of the question
+	Accuracy    float64 `json:"accuracy"`
+	By          string  `json:"by"`           // classifier or first_model
+	HelperModel string  `json:"helper_model"` // the embedding model or the first model
+
+	Cells          int64   `json:"cells"`
+	PredictedCells int64   `json:"predicted_cells"`
+	Saved          float64 `json:"saved"`     // PredictedCells divided by Cells
+	Questions      int64   `json:"questions"` // different ones
+	Asked          int64   `json:"asked"`     // of Questions, including the audit
+	Rounds         int     `json:"rounds"`
+	Audited        int64   `json:"audited"`
+	Agreed         int64   `json:"agreed"` // of Audited
+	Bound          float64 `json:"bound"`  // At least this share of the cells agrees with the model, with 95 % confidence.
+
+	Reason string         `json:"reason,omitempty"` // why the model answered all rows
+	Values []CascadeValue `json:"values"`
+}
+
+// CascadeValue has the figures of a Cascade for one value.
+type CascadeValue struct {
+	Value          string `json:"value"`
+	AskedCells     int64  `json:"asked_cells"`
+	PredictedCells int64  `json:"predicted_cells"`
+	Audited        int64  `json:"audited"` // audited questions that the model answered with this value
+	Agreed         int64  `json:"agreed"`  // of Audited
 }
 
 // Plan counts the cells of a table before any question is asked.
@@ -30,6 +73,10 @@ type Plan struct {
 	Reused  int64 `json:"reused"`  // cells with an answer from the cache
 	Same    int64 `json:"same"`    // cells with the new question of another cell
 	Refused int64 `json:"refused"` // cells that cannot be asked
+
+	Predicted       int64 `json:"predicted"`        // cells that were filled without a question to the model
+	Auxiliary       int64 `json:"auxiliary"`        // of New: requests for embeddings, to a first model or about pairs
+	AuxiliaryFailed int64 `json:"auxiliary_failed"` // of Auxiliary
 }
 
 // Estimate says what a table job would take.
@@ -60,7 +107,8 @@ type Row struct {
 
 // RowCell is the outcome of one question about one row.
 type RowCell struct {
-	State   string   `json:"state"`  // failed, pending, warning, answered, reused, corrected or skipped
+	State   string   `json:"state"`  // failed, pending, warning, answered, reused, corrected, skipped or predicted
+	By      string   `json:"by"`     // with an accuracy: model, classifier, first_model or person
 	Values  []string `json:"values"` // one for each column of the question; nil without an answer
 	Text    string   `json:"text"`   // the answer as JSON, if the question has columns or a schema
 	Error   string   `json:"error"`

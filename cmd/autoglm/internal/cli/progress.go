@@ -37,21 +37,32 @@ func (a *App) NewProgress(label string, total int64) *Progress {
 
 // NewProgressIn is NewProgress for counts in a unit, such as MiB.
 func (a *App) NewProgressIn(unit, label string, total int64) *Progress {
-	p := &Progress{w: a.Err, label: label, unit: unit, total: total, begun: time.Now()}
+	p := &Progress{w: a.Err, unit: unit, told: time.Now()}
 	if a.JSON() {
 		p.w = io.Discard
 	}
+	p.Restart(label, total)
+	return p
+}
+
+// Restart replaces the step with another one, which begins at 0. The old step leaves no last line.
+func (p *Progress) Restart(label string, total int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.bar != nil {
+		_ = p.bar.Clear()
+	}
+	p.label, p.total, p.n, p.begun = label, total, 0, time.Now()
 	if IsTTY(p.w) {
 		shown := total
 		if shown <= 0 {
 			shown = -1
 		}
 		p.bar = progressbar.NewOptions64(shown, progressbar.OptionSetWriter(p.w), progressbar.OptionSetDescription(label),
-			progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString(cmp.Or(unit, "it")),
+			progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString(cmp.Or(p.unit, "it")),
 			progressbar.OptionThrottle(100*time.Millisecond),
 			progressbar.OptionSetWidth(30), progressbar.OptionClearOnFinish(), progressbar.OptionSetPredictTime(total > 0))
 	}
-	return p
 }
 
 // Label changes what is counted.
@@ -72,7 +83,7 @@ func (p *Progress) Add(n int) {
 		_ = p.bar.Set64(p.n) // it is decoration: an error changes nothing
 		return
 	}
-	if now := time.Now(); now.Sub(p.told) >= plainEvery && now.Sub(p.begun) >= plainEvery {
+	if now := time.Now(); now.Sub(p.told) >= plainEvery {
 		p.told = now
 		fmt.Fprintln(p.w, p.line())
 	}

@@ -62,6 +62,10 @@ type Count struct {
 	Warned      int // cells with a warning
 	Reused      int // cells with an answer of an earlier run
 	Same        int // cells with the question of another cell
+	Predicted   int // cells that were filled without a question to the model
+
+	Round    *client.Round    // what the job asks before it has planned its cells, or nil
+	Cascades []client.Cascade // one for each question with an accuracy
 
 	client.BatchUsage
 
@@ -186,15 +190,19 @@ func (j *Job) note(notes ...string) {
 // countOf counts the questions of a batch. Its cells are counted by download.
 func countOf(b *client.Batch) Count {
 	c := Count{Job: b.ID, BatchUsage: b.Usage}
-	if b.Job == nil || b.Job.Plan == nil {
+	if b.Job == nil {
 		return c
 	}
 	job, plan := b.Job, b.Job.Plan
+	if c.Round = job.Round; plan == nil {
+		return c
+	}
+	c.Predicted, c.Cascades = int(plan.Predicted), job.Cascades
 	c.Job, c.Reused, c.planned = job.ID, int(plan.Reused), true
-	c.Lines, c.Ended = int(plan.New), int(b.Counts.Completed+b.Counts.Failed)
-	c.Questions = int(plan.New + plan.Refused - job.Supplied)
-	c.Answered = int(b.Counts.Completed - job.Supplied - job.Incomplete)
-	if c.Failed = int(b.Counts.Failed + job.Incomplete + plan.Refused); b.Final() {
+	c.Lines, c.Ended = int(plan.New-plan.Auxiliary), int(b.Counts.Completed+b.Counts.Failed-plan.Auxiliary)
+	c.Questions = int(plan.New + plan.Refused - job.Supplied - plan.Auxiliary)
+	c.Answered = int(b.Counts.Completed - job.Supplied - job.Incomplete - (plan.Auxiliary - plan.AuxiliaryFailed))
+	if c.Failed = int(b.Counts.Failed + job.Incomplete + plan.Refused - plan.AuxiliaryFailed); b.Final() {
 		c.Failed = c.Questions - c.Answered
 	}
 	return c

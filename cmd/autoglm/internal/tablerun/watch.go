@@ -125,7 +125,7 @@ func (j *Job) watch(ctx context.Context, id string) (Count, error) {
 		}
 		j.Waiting(b)
 		c := countOf(b)
-		if c.PauseReason = reason; c.Lines > 0 {
+		if c.PauseReason = reason; c.Lines > 0 || c.Round != nil {
 			j.Progress(c)
 		}
 		switch {

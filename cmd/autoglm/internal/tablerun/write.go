@@ -37,8 +37,7 @@ func (j *Job) download(ctx context.Context, id string, c *Count) (newer string, 
 			return page.Batch, nil
 		}
 		if !c.planned {
-			return "", fault.New(fault.Conflict, "table.ask", id, "the job ended before the server had read the table").
-				WithRemedy("run the command again")
+			return "", unplannedError(id, c)
 		}
 		for _, row := range page.Rows {
 			if err := out.Encode(answeredRow{int(row.Number), j.count(row, c)}); err != nil {
@@ -46,8 +45,22 @@ func (j *Job) download(ctx context.Context, id string, c *Count) (newer string, 
 			}
 		}
 	}
-	c.Same = max(0, c.Cells-c.Questions-c.Reused)
+	c.Same = max(0, c.Cells-c.Questions-c.Reused-c.Predicted)
 	return "", nil
+}
+
+// unplannedError is the error of a job that has ended without any cell.
+func unplannedError(id string, c *Count) error {
+	switch {
+	case c.PauseReason != "":
+		return fault.New(fault.Conflict, "table.ask", id, "the job was stopped, because %s", c.PauseReason).
+			WithRemedy("remove the cause; if you run the same command again, it continues without stopping")
+	case c.Round != nil:
+		return fault.New(fault.Conflict, "table.ask", id, "the job ended in round %d, before it had filled any cell", c.Round.Number).
+			WithRemedy("run the command again; the answers are kept")
+	}
+	return fault.New(fault.Conflict, "table.ask", id, "the job ended before the server had read the table").
+		WithRemedy("run the command again")
 }
 
 // count adds the cells of a row to c, and returns their answers.
@@ -62,9 +75,10 @@ func (j *Job) count(row client.Row, c *Count) []columns.Answer {
 			c.FailedCells++
 		default:
 			answers[i] = columns.Answer{Text: cmp.Or(cell.Text, cell.Values[0]), Answered: true, Warning: cell.Warning,
-				Sources: cell.Sources}
+				Sources: cell.Sources, By: cell.By}
 			c.Wide = c.Wide || slices.ContainsFunc(cell.Values, columns.Wide)
-			if note := j.Questions.Asks[i].ConfidenceNote(cell.Values); note != "" && cell.State != batch.StateCorrected {
+			fromModel := cell.State != batch.StateCorrected && cell.State != batch.StatePredicted
+			if note := j.Questions.Asks[i].ConfidenceNote(cell.Values); note != "" && fromModel {
 				j.note(note)
 			}
 		}

@@ -79,7 +79,9 @@ class AsyncClient:
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
                   params: Mapping[str, Any] | None = ..., collection: str | None = ...,
-                  checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
+                  checks: Sequence[str] = ..., accuracy: float | None = ...,
+                  first_model: str | None = ...,
+                  embedding_model: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     @overload
     async def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ...,
@@ -87,7 +89,8 @@ class AsyncClient:
                   errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
                   reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...,
                   collection: str | None = ...,
-                  checks: Sequence[str] = ...) -> FrameT: ...
+                  checks: Sequence[str] = ..., accuracy: float | None = ...,
+                  first_model: str | None = ..., embedding_model: str | None = ...) -> FrameT: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
@@ -99,13 +102,15 @@ class AsyncClient:
     async def map(self, data: Iterable[str], question: str, *, schema: type[T], model: str | None = ...,
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[T | None]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ..., accuracy: float | None = ...,
+                  first_model: str | None = ..., embedding_model: str | None = ...) -> Answers[T | None]: ...
 
     @overload
     async def map(self, data: Iterable[str], question: str, *, schema: dict[str, Any], model: str | None = ...,
                   system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
                   max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-                  params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[Any]: ...
+                  params: Mapping[str, Any] | None = ..., collection: str | None = ..., accuracy: float | None = ...,
+                  first_model: str | None = ..., embedding_model: str | None = ...) -> Answers[Any]: ...
 
     @overload
     async def map(self, data: Iterable[Mapping[str, Any]], question: str, *, column: str | None = ...,
@@ -113,7 +118,9 @@ class AsyncClient:
                   progress: bool = ..., errors: Errors = ..., max_tokens: int | None = ...,
                   temperature: float | None = ..., reasoning_effort: str | None = ...,
                   params: Mapping[str, Any] | None = ..., collection: str | None = ...,
-                  checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
+                  checks: Sequence[str] = ..., accuracy: float | None = ...,
+                  first_model: str | None = ...,
+                  embedding_model: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     async def map(self, data: Any, question: str, **options: Any) -> Any:
         """See Client.map."""

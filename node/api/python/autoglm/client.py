@@ -117,14 +117,16 @@ class Client:
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
             params: Mapping[str, Any] | None = ..., collection: str | None = ...,
-            checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
+            checks: Sequence[str] = ..., accuracy: float | None = ...,
+            first_model: str | None = ..., embedding_model: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     @overload
     def map(self, data: FrameT, question: str, *, column: str | None = ..., schema: Any = ..., model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
             params: Mapping[str, Any] | None = ..., collection: str | None = ...,
-            checks: Sequence[str] = ...) -> FrameT: ...
+            checks: Sequence[str] = ..., accuracy: float | None = ...,
+            first_model: str | None = ..., embedding_model: str | None = ...) -> FrameT: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: None = ..., model: str | None = ...,
@@ -136,13 +138,15 @@ class Client:
     def map(self, data: Iterable[str], question: str, *, schema: type[T], model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[T | None]: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ..., accuracy: float | None = ...,
+            first_model: str | None = ..., embedding_model: str | None = ...) -> Answers[T | None]: ...
 
     @overload
     def map(self, data: Iterable[str], question: str, *, schema: dict[str, Any], model: str | None = ...,
             system: str | None = ..., fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             max_tokens: int | None = ..., temperature: float | None = ..., reasoning_effort: str | None = ...,
-            params: Mapping[str, Any] | None = ..., collection: str | None = ...) -> Answers[Any]: ...
+            params: Mapping[str, Any] | None = ..., collection: str | None = ..., accuracy: float | None = ...,
+            first_model: str | None = ..., embedding_model: str | None = ...) -> Answers[Any]: ...
 
     @overload
     def map(self, data: Iterable[Mapping[str, Any]], question: str, *, column: str | None = ..., schema: Any = ...,
@@ -150,13 +154,15 @@ class Client:
             errors: Errors = ..., max_tokens: int | None = ..., temperature: float | None = ...,
             reasoning_effort: str | None = ..., params: Mapping[str, Any] | None = ...,
             collection: str | None = ...,
-            checks: Sequence[str] = ...) -> Answers[dict[str, Any]]: ...
+            checks: Sequence[str] = ..., accuracy: float | None = ...,
+            first_model: str | None = ..., embedding_model: str | None = ...) -> Answers[dict[str, Any]]: ...
 
     def map(self, data: Any, question: str, *, column: str | None = None, schema: Any = None, model: str | None = None,
             system: str | None = None, fresh: bool = False, progress: bool = True, errors: Errors = "keep",
             max_tokens: int | None = None, temperature: float | None = None, reasoning_effort: str | None = None,
             params: Mapping[str, Any] | None = None, collection: str | None = None,
-            checks: Sequence[str] = ()) -> Any:
+            checks: Sequence[str] = (), accuracy: float | None = None, first_model: str | None = None,
+            embedding_model: str | None = None) -> Any:
         """Asks a question about each row of data, and returns the data with the answers.
 
         data: a table of pandas, polars or pyarrow, or a list of dicts, which get new columns; the path of a table file,
@@ -171,6 +177,12 @@ class Client:
         collection: answer from the documents of this collection. The sources are in a further column, like
             answer_sources, or in the attribute sources of a list of answers.
         checks: conditions that an answer must meet, like ["{age} between 0 and 120"].
+        accuracy: like 0.95, with a schema. The model is asked about as few rows as possible, and a classifier fills
+            the others. With 95 % confidence, at least this share of the rows has the answer that the model would give.
+            A column like topic_by says who answered. A list has the report in its attribute cascades, and a pandas
+            DataFrame in attrs["cascades"].
+        first_model: with accuracy, a cheaper model that fills the rows instead of the classifier.
+        embedding_model: with accuracy, the model for the vectors of the classifier. Default: the one that is served.
         fresh: ask again, although an earlier run has the answer.
         progress: show progress in terminals and notebooks.
         errors: "keep" gives None for failed rows, and the reasons in the column errors, or in the attribute errors of
@@ -185,12 +197,16 @@ class Client:
         rows = read(data)
         table = {name: value for name, value in fields.items() if name != "response_format"}
         table.update(questions=[_question(question, column, form, rows)], fresh=fresh)
+        cascade = {"accuracy": accuracy, "first_model": first_model, "embedding_model": embedding_model}
+        table.update({name: value for name, value in cascade.items() if value is not None})
+        if accuracy and form and isinstance(rows, Texts):  # The server compares answers by their columns.
+            table["questions"] = [{"question": table["questions"][0]["question"], "schema": form.json}]
         if collection:
             table["questions"][0]["collection"] = collection
         if checks:
             table["questions"][0]["checks"] = [checks] if isinstance(checks, str) else list(checks)
         try:
-            return self._run(rows, table, [form], progress, errors, None if collection else fields)
+            return self._run(rows, table, [form], progress, errors, None if collection or accuracy else fields)
         except InvalidError as e:
             if e.key == "table.questions[0].question" and isinstance(rows, Texts) and "does not have" in e.message:
                 e.remedy = "the data is a list of texts: write {} for the text, or use a list of dicts"
@@ -371,6 +387,7 @@ class Client:
             for page in job.pages(progress):
                 outcome.add(page)
             job.ask_again(outcome.refused())
+        outcome.add_cascades(job.batch["job"].get("cascades", []))
         for note in [*job.batch.get("table_notes", ()), *sorted(outcome.notes)]:
             warnings.warn(note, stacklevel=3)
         if job.pause_reason:

@@ -10,7 +10,7 @@ from typing import IO, Any, Callable, Iterator, Mapping, Sequence
 
 from .errors import ConflictError, InvalidError, NotFoundError
 from .nodes import Nodes
-from .progress import Progress
+from .progress import Progress, describe_cascade, describe_round
 from .store import Store
 
 FINAL = ("completed", "failed", "expired", "cancelled")
@@ -98,6 +98,9 @@ class Job:
                 self.batch, after = self._nodes.call("GET", "/v1/batches/" + page["batch"]), 0
                 self._watch(shown)
                 continue
+            if "round" in self.batch["job"]:  # It has ended before it could fill any cell.
+                cause = f"stopped, because {self.pause_reason}" if self.pause_reason else self.batch["status"]
+                raise ConflictError(f"the job was {cause}", "the same call again continues it", kind="conflict")
             yield page
             after, more = page["last"], page["has_more"]
         if not self.pause_reason:
@@ -148,10 +151,15 @@ class Job:
             counts, job = self.batch["request_counts"], self.batch["job"]
             shown.waiting(self.batch.get("waiting", ""))
             if "plan" in job:
-                shown.reused = job["plan"]["reused"]
-                shown.show(counts["completed"] - job["incomplete"], counts["failed"] + job["incomplete"],
-                           counts["total"], ended)
+                shown.reused, auxiliary = job["plan"]["reused"], job["plan"].get("auxiliary", 0)
+                failed = counts["failed"] + job["incomplete"] - job["plan"].get("auxiliary_failed", 0)
+                shown.show(counts["completed"] + counts["failed"] - auxiliary - failed, failed,
+                           counts["total"] - auxiliary, ended)
+            elif "round" in job:
+                shown.line(describe_round(job["round"]), ended)
             if ended:
+                for cascade in job.get("cascades", ()):
+                    shown.line(describe_cascade(cascade), last=True)
                 break
             if self.batch.get("pause_reason") and self.batch["status"] == "in_progress":
                 self.pause_reason = self.batch["pause_reason"]

@@ -7,7 +7,7 @@ import json
 from typing import Any, Mapping, Sequence
 
 from .cells import unused
-from .rows import Answers, Dicts, Rows
+from .rows import Answers, Dicts, Pandas, Rows
 from .schema import Schema
 
 ERRORS = "errors"  # column with the reasons of failures
@@ -23,6 +23,7 @@ class Cell:
     error: str = ""
     warning: str = ""
     sources: str = ""
+    by: str = ""  # who answered a question with an accuracy
     refused: bool = False  # The schema has refused the answer of a model.
 
 
@@ -32,6 +33,7 @@ class Outcome:
     def __init__(self, forms: Sequence[Schema | None], *, objects: bool, keep_input: bool,
                  confidence: bool = False) -> None:
         self.notes: set[str] = set()  # about the whole job
+        self._cascades: list[dict[str, Any]] = []
         self._confidence = confidence
         self._forms = forms
         self._objects = objects  # An answer with a schema is one object, not a value for each column.
@@ -47,8 +49,15 @@ class Outcome:
             if self._keep_input:
                 self._input[row["row"] - 1] = dict(zip(page["columns"], row["cells"]))
 
+    def add_cascades(self, cascades: Sequence[dict[str, Any]]) -> None:
+        """Takes the reports of the questions with an accuracy."""
+        self._cascades += cascades
+        self.notes.update(f'the model answered all rows of the column "{c["column"]}": {c["reason"]}'
+                          for c in cascades if c.get("reason"))
+
     def _cell(self, answer: Mapping[str, Any], names: Sequence[str], form: Schema | None) -> Cell:
-        cell = Cell(answer.get("values"), answer.get("error", ""), answer.get("warning", ""), answer.get("sources", ""))
+        cell = Cell(answer.get("values"), answer.get("error", ""), answer.get("warning", ""), answer.get("sources", ""),
+                    answer.get("by", ""))
         if answer["state"] == "pending":
             cell.error = "the job ended before it was asked"
         if cell.values is None or form is None and "text" not in answer:
@@ -74,8 +83,9 @@ class Outcome:
         values = dict(zip(names, answer["values"]))
         own = form.json.get("properties", ()) if form else ()
         added = [name + CONFIDENCE for name in names if name + CONFIDENCE in values and name + CONFIDENCE not in own]
+        from_model = answer["state"] not in ("corrected", "predicted")
         for name in added:
-            if values[name.removesuffix(CONFIDENCE)] and not values[name] and answer["state"] != "corrected":
+            if values[name.removesuffix(CONFIDENCE)] and not values[name] and from_model:
                 self.notes.add(f'the column "{name}" has empty cells, because the engine gave no log-probabilities')
         return added
 
@@ -98,6 +108,9 @@ class Outcome:
                 answers.warnings[i] = cell.warning
             if cell.sources:
                 answers.sources[i] = cell.sources
+            if cell.by:
+                answers.by[i] = cell.by
+        answers.cascades = self._cascades
         return answers
 
     def as_table(self, rows: Rows | None) -> tuple[Any, dict[int, str]]:
@@ -113,12 +126,17 @@ class Outcome:
         for ask, names in enumerate(self._columns):
             if sources := {i: row[ask].sources for i, row in cells.items() if row[ask].sources}:
                 rows.fill(unused(names[0] + "_sources", rows.names), sources)
+            if any(c["question"] == ask for c in self._cascades):
+                authors = {i: row[ask].by for i, row in cells.items() if row[ask].by}
+                rows.fill(unused(names[0] + "_by", rows.names), authors)
         errors, warnings = self._notes(cells, "error"), self._notes(cells, "warning")
         for name, notes in (ERRORS, errors), (WARNINGS, warnings):
             if notes:
                 rows.fill(unused(name, rows.names), notes)
         if isinstance(rows.data, Answers):
-            rows.data.errors, rows.data.warnings = errors, warnings
+            rows.data.errors, rows.data.warnings, rows.data.cascades = errors, warnings, self._cascades
+        elif isinstance(rows, Pandas) and self._cascades:
+            rows.data.attrs["cascades"] = self._cascades
         return rows.data, errors
 
     def _notes(self, cells: Mapping[int, Sequence[Cell]], field: str) -> dict[int, str]:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import math
 import sys
 import time
-from typing import TextIO
+from typing import Any, Mapping, TextIO
 
 EVERY = 0.2  # seconds between two updates
+STEPS = {"embedding": "embedding requests", "first_model": "questions to the first model", "pairs": "pairs"}
 
 
 class Progress:
@@ -63,3 +65,16 @@ def describe(answered: int, failed: int, total: int, reused: int, seconds: float
             left = round((total - done) / rate)
             text += f", {left // 3600}:{left // 60 % 60:02}:{left % 60:02} left"
     return text
+
+
+def describe_round(state: Mapping[str, Any]) -> str:
+    """Returns the line of a job that asks in rounds."""
+    step = STEPS.get(state["step"], "questions")
+    return f"{state['column']}, round {state['number']}: {state['ended']} of {state['lines']} {step}"
+
+
+def describe_cascade(report: Mapping[str, Any]) -> str:
+    """Returns the summary of a question with an accuracy."""
+    text = f"{report['column']}: {report['predicted_cells']} of {report['cells']} cells predicted"
+    bound = math.floor(1000 * report["bound"] + 1e-9) / 10
+    return f"{text}; at least {bound} % agree with the model, with 95 % confidence" if report["saved"] else text

@@ -34,6 +34,8 @@ class Answers(List[T]):
     errors: dict[int, str]  # reasons of failures, by position
     warnings: dict[int, str]  # of answers, by position
     sources: dict[int, str]  # of answers from a collection, by position
+    by: dict[int, str]  # with an accuracy: who gave each answer, by position
+    cascades: list[dict[str, Any]]  # the report of each question with an accuracy
 
     def __init__(self, values: Iterable[T] = (), errors: Mapping[int, str] | None = None,
                  warnings: Mapping[int, str] | None = None) -> None:
@@ -41,6 +43,8 @@ class Answers(List[T]):
         self.errors = dict(errors or {})
         self.warnings = dict(warnings or {})
         self.sources = {}
+        self.by = {}
+        self.cascades = []
 
 
 class Rows(abc.ABC):
