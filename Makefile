@@ -105,6 +105,16 @@ settings: ## time until a change of a setting in etcd is active on three nodes, 
 search-bench: ## recall, time and memory of search; DATA=FOLDER has NAME-passages.jsonl and NAME-questions.jsonl
 	@AUTOGLM_SEARCH_DATA=$(abspath $(DATA)) go test -run '^$$' -bench BenchmarkCollection -benchtime 1x ./node
 
+.PHONY: grid-bench dashboard-tour
+grid-bench: bin/autoglm npm ## time to open and to jump, and memory, of the dashboard's grid with GRID_ROWS (500000) rows in chromium
+	@node $(WEB)/browser/grid.bench.js bin/autoglm "$$(command -v chromium)" $(or $(GRID_ROWS),500000)
+
+dashboard-tour: npm ## do an analyst's whole job in chromium on the node at URL (with KEY), and save a picture of each step in SHOTS
+	@test -n '$(URL)' -a -n '$(SHOTS)' || { echo "usage: make dashboard-tour URL=http://localhost:8080 SHOTS=FOLDER [KEY=…]"; exit 2; }
+	@mkdir -p '$(SHOTS)' && cd $(WEB) && AUTOGLM_SCREENSHOTS=1 AUTOGLM_DASHBOARD='{"real": true, "urls": ["$(URL:/=)"], "key": "$(KEY)",'\
+	'"shots": "$(abspath $(SHOTS))", "browser": "'"$$(command -v chromium)"'"}' \
+		node --test --test-reporter=spec --test-name-pattern='the whole job' browser/workspace.test.js
+
 bench: build ## what it does a second, on this machine; BENCH="--only drain" for one
 	@bin/autoglm bench $(BENCH)
 

@@ -43,5 +43,5 @@ $(WEB)/node_modules/.installed: $(WEB)/package.json $(WEB)/package-lock.json $(W
 	@cd $(WEB) && npm ci --silent && touch node_modules/.installed
 
 lint-web:
-	@if command -v npm >/dev/null; then $(MAKE) -s --no-print-directory $(WEB)/node_modules/.installed && cd $(WEB) && npx tsc -p . && npx eslint . && node --test --test-reporter=dot browser/functions.test.js browser/administration.test.js browser/catalogues.test.js; \
+	@if command -v npm >/dev/null; then $(MAKE) -s --no-print-directory $(WEB)/node_modules/.installed && cd $(WEB) && npx tsc -p . && npx eslint . && node --test --test-reporter=dot browser/functions.test.js browser/administration.test.js browser/catalogues.test.js browser/table.test.js; \
 		else echo "npm is not installed: the dashboard is not checked"; fi

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -145,6 +146,13 @@ func answer(w http.ResponseWriter, r *http.Request) {
 		Messages []struct {
 			Content string `json:"content"`
 		} `json:"messages"`
+		Format struct {
+			Spec struct {
+				Schema struct {
+					Properties map[string]struct{ Enum []any }
+				}
+			} `json:"json_schema"`
+		} `json:"response_format"`
 	}
 	w.Header().Set("Content-Type", "application/json")
 	body, err := io.ReadAll(r.Body)
@@ -154,10 +162,15 @@ func answer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	text, finish := reply(q.Messages[len(q.Messages)-1].Content)
+	// A column named topic gets the first of its choices that the prompt contains.
+	choices := q.Format.Spec.Schema.Properties["topic"].Enum
+	if at := slices.IndexFunc(choices, func(c any) bool { return strings.Contains(text, fmt.Sprint(c)) }); at >= 0 {
+		text = fmt.Sprintf(`{"topic": %q}`, choices[at])
+	}
 	_ = json.NewEncoder(w).Encode(map[string]any{"id": "x", "object": "chat.completion", "created": 1, "model": model,
 		"choices": []any{map[string]any{"index": 0, "finish_reason": finish,
 			"message": map[string]string{"role": "assistant", "content": text}}},
-		"usage":   map[string]int{"prompt_tokens": len(text) / 4, "completion_tokens": len(text) / 4, "total_tokens": len(text) / 2}})
+		"usage": map[string]int{"prompt_tokens": len(text) / 4, "completion_tokens": len(text) / 4, "total_tokens": len(text) / 2}})
 }
 
 // doubtfulAnswers are in no passage.

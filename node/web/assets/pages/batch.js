@@ -1,20 +1,24 @@
-// One batch: how far it is, its rows with their answers, what failed and why, and its output in any format.
+// The page of one batch. A table opens in the workspace. Any other batch shows its progress, its
+// results, what failed and why, and its output in any format.
 
-import { fill, h } from '../lib/dom.js';
-import { at, get, lines, send } from '../lib/api.js';
+import { fill, h, verbatim } from '../lib/dom.js';
+import { at, get, lines, problemOf, send } from '../lib/api.js';
 import { compact, cost, count, duration, state, when } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
 import { poll } from '../lib/live.js';
 import { facts, heading, section } from '../lib/page.js';
 import { go, to } from '../lib/route.js';
-import { jobRows, rowStates } from '../lib/job.js';
+import { explain, serverText } from '../lib/server-text.js';
 import { may } from '../lib/session.js';
 import { downloadLink } from '../parts/download.js';
 import { dataTable } from '../parts/data-table.js';
 import { ask, say } from '../parts/dialog.js';
 import { copyButton, empty, loading, trouble } from '../parts/notice.js';
-import { ended, nameOf, progressOf, rowProgress } from './batches.js';
+import { obstacle } from '../table/status.js';
+import { Workspace } from '../table/workspace.js';
+import { ended, jobState, nameOf, progressOf } from '../parts/job-status.js';
 
-/** @typedef {import('./batches.js').Batch} Batch */
+/** @typedef {import('../parts/job-status.js').Batch} Batch */
 /** @typedef {import('../lib/api.js').Problem} Problem */
 /**
  * @typedef {{
@@ -28,7 +32,22 @@ const pageSize = 50;
 const groupedMax = 1000; // failures that are grouped by reason
 const formats = [['csv', 'CSV'], ['xlsx', 'Excel'], ['parquet', 'Parquet'], ['jsonl', 'JSON Lines']];
 
-export class BatchView extends HTMLElement {
+/**
+ * @param {import('../lib/page.js').Page} page Its route has the id of a batch, or "new" and a file.
+ * @returns {Promise<HTMLElement>}
+ */
+export async function batchView(page) {
+  const { id, query } = page.route;
+  try {
+    if (id === 'new') return new Workspace(page, await get(at('files', query.get('file') ?? '')));
+    const batch = await get(at('batches', id), { latest: true });
+    return batch.table ? new Workspace(page, { id: batch.input_file_id, filename: batch.filename }, batch) : new BatchView(id, page.stale);
+  } catch (err) {
+    return h('div', {}, heading(t('Table')), trouble(err, () => location.reload()), h('a', { href: to('batches') }, t('Show all tables')));
+  }
+}
+
+class BatchView extends HTMLElement {
   #id;
   #stale;
   /** @type {Batch | undefined} */
@@ -42,21 +61,20 @@ export class BatchView extends HTMLElement {
   #reasons = h('div');
   #rows = h('div');
   #more = h('div', { class: 'more' });
-  #only = h('select', { 'aria-label': 'State' }, [['', 'All rows'], ['completed', 'Completed'], ['failed', 'Failed'], ['cancelled', 'Cancelled']].map(([value, text]) => h('option', { value }, text)));
-  #search = h('input', { type: 'search', placeholder: 'Text in prompts and answers', 'aria-label': 'Search rows' });
+  #only = h('select', { 'aria-label': t('State') },
+    [['', t('All rows')], ['completed', t('Completed')], ['failed', t('Failed')], ['cancelled', t('Cancelled')]]
+      .map(([value, text]) => h('option', { value }, text)));
+  #search = h('input', { type: 'search', placeholder: t('Text in prompts and answers'), 'aria-label': t('Search rows') });
   /** @type {Result[]} */
   #results = [];
   #grouped = -1;
-  /** @type {{ answered: number, warning: number, pending: number, failed: number } | undefined} */
-  #rowCounts;
-  #countAfter = 0; // Counting reads the whole table, so a large one is counted less often.
-  #lastRow = 0;
   #table = dataTable({
-    label: 'Rows', key: (/** @type {Result} */ r) => r.task_id, link: (r) => ['tasks', r.task_id], columns: [
-      { title: 'Row', cell: (r) => h('span', { title: r.custom_id }, r.custom_id || r.task_id) },
-      { title: 'State', cell: (r) => [state(r.state), r.warning && h('span', { class: 'faint', title: r.warning }, ' with a warning')] },
-      { title: 'Input', cell: (r) => h('span', { title: r.prompt }, r.prompt ?? ''), class: 'long wide-only' },
-      { title: 'Answer or error', cell: (r) => h('span', { title: answerOf(r) }, answerOf(r)), class: 'long' },
+    label: t('Rows'), key: (/** @type {Result} */ r) => r.task_id, link: (r) => ['tasks', r.task_id], columns: [
+      { title: t('Row'), cell: (r) => titled(r.custom_id || r.task_id) },
+      { title: t('State'),
+        cell: (r) => [state(r.state), ' ', r.warning && h('span', { class: 'faint', title: serverText(r.warning) }, t('with a warning'))] },
+      { title: t('Input'), cell: (r) => titled(r.prompt ?? ''), class: 'long wide-only' },
+      { title: t('Answer or error'), cell: (r) => titled(answerOf(r)), class: 'long' },
     ],
   });
 
@@ -73,7 +91,8 @@ export class BatchView extends HTMLElement {
   connectedCallback() {
     if (this.firstChild) return;
     const filters = h('form', { class: 'filters', onsubmit: (/** @type {Event} */ e) => { e.preventDefault(); void this.#load(); }, onchange: () => this.#load() }, this.#search, this.#only);
-    this.append(this.#title, this.#problems, this.#facts, this.#downloads, this.#reasons, section('Rows', null, filters, this.#rows, this.#more));
+    this.append(this.#title, this.#problems, this.#facts, this.#downloads, this.#reasons,
+      section(t('Rows'), null, filters, this.#rows, this.#more));
     this.again = poll(this, 2, (signal) => this.#look(signal), (problem) => {
       if (this.#batch || !problem) this.#stale(problem);
       else this.replaceChildren(trouble(problem));
@@ -88,20 +107,10 @@ export class BatchView extends HTMLElement {
     const b = await get(at('batches', this.#id), {}, signal);
     const done = b.request_counts.completed + b.request_counts.failed;
     this.#seen = [...this.#seen, { at: Date.now(), done }].slice(-15);
-    if (b.job?.plan && (ended(b) || Date.now() >= this.#countAfter)) {
-      const began = Date.now();
-      this.#rowCounts = (await get(`${at('batches', b.id)}/rows`, { limit: 0, counts: true }, signal)).counts;
-      this.#countAfter = Date.now() + 10 * (Date.now() - began);
-    }
     this.#batch = b;
     this.#draw(b);
-    if (!before && b.job) {
-      this.#table.link = undefined; // A row of a job is not a task.
-      this.#only.replaceChildren(...rowStates.map(([value, text]) => h('option', { value }, text)));
-      this.#search.placeholder = 'Text in cells and answers';
-    }
     const first = before && before.request_counts.completed + before.request_counts.failed < pageSize && done !== before.request_counts.completed + before.request_counts.failed;
-    if (first || !before || ended(b) || (b.job?.plan && !before.job?.plan)) void this.#load();
+    if (first || !before || ended(b)) void this.#load();
     if (b.request_counts.failed !== this.#grouped) void this.#group(b.request_counts.failed);
   }
 
@@ -112,30 +121,30 @@ export class BatchView extends HTMLElement {
     const old = this.#seen[0] ?? { at: Date.now(), done };
     const rate = (done - old.done) / Math.max(1, (Date.now() - old.at) / 1000);
     const u = b.usage;
-    const [rows, total, unit] = [this.#rowCounts, b.job?.plan?.rows ?? 0, b.job ? 'questions' : 'rows'];
-    const failed = rows?.failed ?? c.failed;
+    const atEnd = !ended(b) && done ? c.total / done : 0; // scales the usage so far to all rows
+    const tokens = t('{input} in, {output} out', { input: u.input_tokens, output: u.output_tokens });
+    /** @param {string} now @param {string} amount */
+    const projected = (now, amount) => (atEnd ? t('{now}; about {amount} at the end', { now, amount }) : now);
     /** @type {[string, any][]} */
     const pairs = [
-      ['Progress', [...(rows ? rowProgress(total - rows.pending, total) : progressOf(b)), failed ? `, ${count(failed)} failed` : '']],
-      ['Rate', !ended(b) && rate > 0
-        && `${rate < 1 ? `${compact(rate * 60)} ${unit}/min` : `${compact(rate)} ${unit}/s`}, `
-          + `about ${duration((c.total - done) / rate)} left`],
-      ['Tokens', u.input_tokens > 0 && `${count(u.input_tokens)} in, ${count(u.output_tokens)} out${!ended(b) && done ? `; about ${compact((u.input_tokens + u.output_tokens) * (c.total / done))} at the end` : ''}`],
-      ['Cost', (u.cost ?? 0) > 0 && `${cost(u.cost ?? 0)}${!ended(b) && done ? `; about ${cost((u.cost ?? 0) * (c.total / done))} at the end` : ''}`],
-      ['Budget', b.budget], ['Waiting', b.waiting],
-      ['Created', when(b.created_at)], ['Ended', b.completed_at && when(b.completed_at)], ['Ends at the latest', !ended(b) && b.expires_at && when(b.expires_at)],
-      ['Id', [b.id, copyButton(b.id, 'Copy the id')]], ['Retry of', b.retry_of && h('a', { href: to('batches', b.retry_of) }, b.retry_of)],
+      [t('Progress'), progressOf(b)], [t('Failed'), c.failed > 0 && count(c.failed)],
+      [t('Rate'), !ended(b) && rate > 0
+        && t('{rate} rows a minute, about {time} left', { rate: compact(rate * 60), time: duration((c.total - done) / rate) })],
+      [t('Tokens'), u.input_tokens > 0 && projected(tokens, compact((u.input_tokens + u.output_tokens) * atEnd))],
+      [t('Cost'), u.cost ? projected(cost(u.cost), cost(u.cost * atEnd)) : ''],
+      [t('Budget'), b.budget && verbatim(b.budget)], [t('Created'), when(b.created_at)],
+      [t('Ended'), b.completed_at && when(b.completed_at)], [t('Ends at the latest'), !ended(b) && b.expires_at && when(b.expires_at)],
+      [t('Id'), [verbatim(b.id), copyButton(b.id, t('Copy the id'))]],
+      [t('Retry of'), b.retry_of && h('a', { href: to('batches', b.retry_of), translate: 'no' }, b.retry_of)],
     ];
-    fill(this.#title, heading([nameOf(b).replace(/^.*[\\/]/, ''), ' ', b.paused && !ended(b) ? state('paused') : state(b.status)], ...this.#buttons(b)));
-    fill(this.#problems, b.errors?.data.length && h('div', { class: 'notice bad' },
-      b.errors.data.slice(0, 10).map((e) => h('p', {}, `${e.line ? `Line ${e.line}: ` : ''}${e.message}`))),
-      b.pause_reason && b.paused && !ended(b)
-        && h('div', { class: 'notice bad', role: 'status' }, h('p', {}, b.pause_reason), h('p', {}, 'Resume the job, or cancel it.')),
-      Boolean(b.warnings) && this.#warning(b.warnings ?? 0));
+    fill(this.#title, heading([verbatim(nameOf(b)), ' ', jobState(b)], ...this.#buttons(b)));
+    const errors = (b.errors?.data ?? []).slice(0, 10)
+      .map((e) => h('p', {}, e.line ? t('Line {n}: {text}', { n: e.line, text: serverText(e.message) }) : serverText(e.message)));
+    const why = errors.length ? errors : obstacle(b);
+    fill(this.#problems, why && h('div', { class: 'notice bad', role: 'status' }, why), b.warnings ? this.#warning(b.warnings) : null);
     fill(this.#facts, facts(pairs));
-    fill(this.#downloads, (done > 0 || total > 0) && ['Download: ',
-      formats.map(([format, text]) => downloadLink(text ?? '', ['batches', b.id, 'content'], { format })),
-      !ended(b) && h('span', { class: 'faint' }, 'with the answers so far')].flat());
+    fill(this.#downloads, done > 0 && [h('span', {}, ended(b) ? t('Download:') : t('Download the answers so far:')),
+      ...formats.map(([format, text]) => downloadLink(text ?? '', ['batches', b.id, 'content'], { format }))]);
   }
 
   /**
@@ -144,31 +153,28 @@ export class BatchView extends HTMLElement {
    */
   #warning(answers) {
     const example = this.#results.find((r) => r.warning)?.warning;
-    return h('div', { class: 'notice' }, `Answers with a warning: ${count(answers)}.`, example && ` For example: ${example}`);
+    return h('div', { class: 'notice' }, t('Answers with a warning: {n}.', { n: answers }), ' ', example && serverText(example));
   }
 
   /** @param {Batch} b */
   #buttons(b) {
     if (!may('submit')) return [];
-    const say1 = (/** @type {string} */ what) => async () => {
+    const control = (/** @type {string} */ what) => async () => {
       try {
         await send('POST', `${at('batches', b.id)}/${what}`);
         this.again?.();
       } catch (err) {
-        say(err instanceof Error ? err.message : String(err));
+        say(explain(problemOf(err)));
       }
     };
-    const missing = this.#rowCounts?.failed ?? b.request_counts.total - b.request_counts.completed;
-    if (ended(b)) {
-      return [missing > 0 && h('button', { type: 'button', onclick: () => ask({ title: `Retry ${count(missing)} rows?`, text: 'A new batch asks again what did not complete.', action: 'Retry', act: async () => {
-        const made = await send('POST', `${at('batches', b.id)}/retry`);
-        go(to('batches', made.id));
-      } }) }, 'Retry failed…')];
-    }
-    return [b.paused ? h('button', { type: 'button', onclick: say1('resume') }, 'Resume') : h('button', { type: 'button', onclick: say1('pause') }, 'Pause'),
-      h('button', { type: 'button',
-        onclick: () => ask({ title: `Cancel ${count(this.#rowCounts?.pending ?? leftOf(this.#batch ?? b))} rows?`,
-        text: 'Answers that exist are kept.', action: 'Cancel the batch', danger: true, act: say1('cancel') }) }, 'Cancel…')];
+    const button = (/** @type {string} */ text, /** @type {() => unknown} */ onclick) => h('button', { type: 'button', onclick }, text);
+    const missing = b.request_counts.total - b.request_counts.completed;
+    const retry = () => ask({ title: t('Retry {n} {n|row|rows}?', { n: missing }), text: t('A new batch asks again what did not complete.'),
+      action: t('Retry'), act: async () => go(to('batches', (await send('POST', `${at('batches', b.id)}/retry`)).id)) });
+    const cancel = () => ask({ title: t('Cancel {n} {n|row|rows}?', { n: leftOf(this.#batch ?? b) }),
+      text: t('Answers that exist are kept.'), action: t('Cancel the batch'), danger: true, act: control('cancel') });
+    if (ended(b)) return [missing > 0 && button(t('Retry failed rows'), retry)];
+    return [b.paused ? button(t('Resume'), control('resume')) : button(t('Pause'), control('pause')), button(t('Cancel…'), cancel)];
   }
 
   /** Groups failures by their reason. @param {number} failed */
@@ -189,13 +195,15 @@ export class BatchView extends HTMLElement {
         g.count++;
         groups.set(key, g);
       }
-      const table = dataTable({ label: 'Failures by reason', key: (/** @type {{ text: string, count: number, example: string }} */ g) => g.example, columns: [
-        { title: 'Reason', cell: (g) => h('span', { title: g.text }, g.text), class: 'long' },
-        { title: this.#batch?.job ? 'Questions' : 'Rows', cell: (g) => count(g.count), class: 'number' },
-        { title: 'Example', cell: (g) => h('a', { href: to('tasks', g.example) }, g.example) },
+      const key = (/** @type {{ text: string, count: number, example: string }} */ g) => g.example;
+      const table = dataTable({ label: t('Failures by reason'), key, columns: [
+        { title: t('Reason'), cell: (g) => titled(g.text), class: 'long' },
+        { title: t('Rows'), cell: (g) => count(g.count), class: 'number' },
+        { title: t('Example'), cell: (g) => h('a', { href: to('tasks', g.example), translate: 'no' }, g.example) },
       ] });
       table.rows = [...groups.values()].sort((a, b) => b.count - a.count).slice(0, 10);
-      this.#reasons.replaceChildren(section('Failures', found.more && h('span', { class: 'faint' }, `of the first ${count(groupedMax)}`), table));
+      this.#reasons.replaceChildren(section(t('Failures'),
+        found.more && h('span', { class: 'faint' }, t('of the first {n}', { n: groupedMax })), table));
     } catch { // the rows below say more
       this.#grouped = -1;
     }
@@ -209,10 +217,7 @@ export class BatchView extends HTMLElement {
       /** @type {Result[]} */
       let page;
       let more = false;
-      if (this.#batch?.job) {
-        const found = await jobRows(this.#id, { after: next ? this.#lastRow : 0, limit: pageSize, state: only, search: text || undefined });
-        [page, more, this.#lastRow] = [found.rows, found.more, found.last];
-      } else if (text) {
+      if (text) {
         const found = await get('tasks', { batch: this.#id, text, state: only, limit: pageSize, within: '1s' });
         page = await Promise.all(found.tasks.map((/** @type {{ task_id: string }} */ t) => get(at('tasks', t.task_id))));
         more = found.partial;
@@ -228,10 +233,10 @@ export class BatchView extends HTMLElement {
         if (!this.#table.isConnected) this.#rows.replaceChildren(this.#table);
         this.#table.rows = this.#results;
       } else {
-        this.#rows.replaceChildren(empty(text || only ? 'No row matches.' : 'No row has ended yet.'));
+        this.#rows.replaceChildren(empty(text || only ? t('No row matches.') : t('No row has ended yet.')));
       }
-      this.#more.replaceChildren(...(more ? [text && !this.#batch?.job ? h('span', { class: 'faint' }, 'Not all rows were searched.')
-        : h('button', { type: 'button', onclick: () => this.#load(true) }, 'Show more')] : []));
+      this.#more.replaceChildren(...(more ? [text ? h('span', { class: 'faint' }, t('Not all rows were searched.'))
+        : h('button', { type: 'button', onclick: () => this.#load(true) }, t('Show more'))] : []));
     } catch (err) {
       this.#rows.replaceChildren(trouble(err, () => this.#load()));
     }
@@ -244,3 +249,6 @@ const leftOf = (b) => b.request_counts.total - b.request_counts.completed - b.re
 
 /** @param {Result} r */
 const answerOf = (r) => r.error?.message ?? r.answer ?? (r.response ? JSON.stringify(r.response.body ?? r.response) : '');
+
+/** A cell with text of a user or a model, which may be cut. @param {string} text */
+const titled = (text) => h('span', { title: text, translate: 'no' }, text);

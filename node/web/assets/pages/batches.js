@@ -13,16 +13,10 @@ import { ask, view } from '../parts/dialog.js';
 import { tableDrop } from '../parts/drop-zone.js';
 import { isTrial, jobID, jobState, nameOf, progressOf } from '../parts/job-status.js';
 import { loading } from '../parts/notice.js';
-import { BatchView } from './batch.js';
-import { NewBatch } from './new-batch.js';
+import { batchView } from './batch.js';
 
 /** @typedef {import('../parts/job-status.js').Batch} Batch */
 /** @typedef {{ name: string, columns?: string[], saved_at: string }} Recipe */
-
-export { ended, nameOf, progressOf } from '../parts/job-status.js';
-
-/** @param {number} done @param {number} n */
-export const rowProgress = (done, n) => [t('{done} of {n} {n|row|rows}', { done, n })];
 
 class Batches extends Page {
   #pages = 1;
@@ -53,13 +47,8 @@ class Batches extends Page {
   #names = new Map();
 
   build() {
-    const id = this.route.id;
-    if (id === 'new') {
-      this.append(new NewBatch(this.route.query.get('file') ?? ''));
-      return;
-    }
-    if (id) {
-      this.append(new BatchView(id, this.stale));
+    if (this.route.id) {
+      void batchView(this).then((element) => this.append(element));
       return;
     }
     this.#recipeSection.hidden = true;
