@@ -75,6 +75,10 @@ accuracy: build ## questions that table --accuracy saves with the published labe
 accuracy-model: build ## time and agreement of table --accuracy beside a full run, for a real MODEL and 1,500 messages from DATA
 	@$(ACCURACY) --model $(MODEL)
 
+.PHONY: quality-matching
+quality-matching: bin/autoglm ## pairwise F1 and questions of --merge-similar, with an engine that knows the truth; DATA=FOLDER has hospital.csv
+	@python3 -B tools/measure/matching.py bin/autoglm $(or $(DATA),../shared/data) --seed $(or $(SEED),1) --embeddings '$(EMBEDDINGS)'
+
 BROKERS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/autoglm/brokers
 BROKERS_TEST = AUTOGLM_BROKERS='$(abspath $(BROKERS_DIR))' AUTOGLM_MESSAGES=$(or $(MESSAGES),5000) \
 	go test -exec '$(CURDIR)/tools/brokers/isolate.sh' -count=1 -v -parallel 1 -timeout 120m

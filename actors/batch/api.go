@@ -116,6 +116,13 @@ func (b *Batches) Create(ctx context.Context, id string, h *Header) (State, erro
 		return State{}, fault.New(fault.Invalid, "bulk.create", "input_file_id", "has the purpose %q: upload the file with the purpose %q", in.Purpose, file.PurposeBatch)
 	}
 	if h.Table != nil && h.Cells == "" {
+		if own.Table.Questions == nil { // Clients expect a list in the batch.
+			table := *own.Table
+			table.Questions, own.Table = []Question{}, &table
+		}
+		if err := b.o.prepareMatch(ctx, &own); err != nil {
+			return State{}, err
+		}
 		if err := b.checkTable(ctx, id, &own); err != nil {
 			return State{}, err
 		}

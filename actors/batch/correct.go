@@ -271,6 +271,9 @@ func (b *Batches) forgetAnswers(ctx context.Context, id string, h *Header, cells
 
 // text returns the corrected answer.
 func (c *correctedCell) text(a *columns.Ask) (string, error) {
+	if a.Computed { // Its last column says who decided.
+		c.values[len(a.Columns)-1] = columns.ByPerson
+	}
 	text, err := a.Join(c.answer, c.values)
 	switch {
 	case err != nil:

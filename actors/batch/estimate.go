@@ -44,6 +44,9 @@ func (b *Batches) dryPlan(ctx context.Context, file string, t *Table, prepare fu
 	if err := b.o.checkQuestions(ctx, h); err != nil {
 		return nil, err
 	}
+	if err := b.o.prepareMatch(ctx, h); err != nil {
+		return nil, err
+	}
 	p, err := b.o.newPlanner(ctx, h, purpose{}, func() error { return context.Cause(ctx) })
 	if err != nil {
 		return nil, err
@@ -56,7 +59,7 @@ func (b *Batches) dryPlan(ctx context.Context, file string, t *Table, prepare fu
 
 // Estimate reads the table in a file, and compares its questions with the cache.
 func (b *Batches) Estimate(ctx context.Context, file string, t *Table) (*Estimate, error) {
-	loads := make([]askLoad, len(t.Questions))
+	loads := make([]askLoad, t.asks())
 	p, err := b.dryPlan(ctx, file, t, func(p *planner) {
 		p.line = func(ask int, prompt string, _ []byte) error {
 			if prompt == "" {

@@ -149,6 +149,7 @@ func (d *worker) storePlan(ctx context.Context, p *planner, h *Header, expansion
 		plan.Versions = p.cache.versions
 	}
 	if p.rounds != nil {
+		plan.Matchings = p.rounds.matchings
 		plan.Cascades = p.rounds.reports(p.byAsk)
 	}
 	job.Plan, h.Job = plan, &job

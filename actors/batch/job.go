@@ -34,6 +34,7 @@ type Plan struct {
 	Examples  [][]columns.Example `json:"examples,omitempty"`  // of each question
 	Versions  []string            `json:"versions,omitempty"`  // of each question; see jobCache
 	Cascades  []Cascade           `json:"cascades,omitempty"`  // of each question with an accuracy
+	Matchings []Matching          `json:"matchings,omitempty"` // of each merge, and of the match
 }
 
 // PlanCounts says what became of the cells of a table before any question was asked.

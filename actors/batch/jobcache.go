@@ -79,6 +79,9 @@ func (o *Options) openCache(ctx context.Context, tenantName string, h *Header, q
 		for _, column := range a.Written() {
 			name += "\x00" + column.Name
 		}
+		if a.Computed { // The numbers of groups and rows mean nothing in other tables.
+			name += "\x00" + h.Input() + "\x00" + h.secondFile()
+		}
 		c.names = append(c.names, name)
 		ids[i] = c.examplesID(i)
 	}

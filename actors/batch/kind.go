@@ -112,11 +112,21 @@ func index(id string, before, after State) (rows []persistence.Index) {
 		return []persistence.Index{{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: entity.NewestKey(before.CreatedAt, id), Delete: true}}
 	}
 	if before.Phase == None {
-		rows = append(rows, persistence.Index{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: entity.NewestKey(after.CreatedAt, id)},
-			persistence.Index{Name: IndexInput, Key: inputKey(after.Header.Input(), id)})
+		rows = append(rows, persistence.Index{Name: tenant.Index(IndexAll, tenant.Of(id)), Key: entity.NewestKey(after.CreatedAt, id)})
+		rows = append(rows, inputRows(id, after.Header, false)...)
 	}
 	if after.Phase.Final() && !before.Phase.Final() {
-		rows = append(rows, persistence.Index{Name: IndexInput, Key: inputKey(after.Header.Input(), id), Delete: true})
+		rows = append(rows, inputRows(id, after.Header, true)...)
+	}
+	return rows
+}
+
+// inputRows returns the rows of IndexInput that keep the files of a batch from being deleted. The
+// row of a second table has a value, so that Unfinished finds each batch once.
+func inputRows(id string, h *Header, remove bool) []persistence.Index {
+	rows := []persistence.Index{{Name: IndexInput, Key: inputKey(h.Input(), id), Delete: remove}}
+	if second := h.secondFile(); second != "" && second != h.Input() {
+		rows = append(rows, persistence.Index{Name: IndexInput, Key: inputKey(second, id), Value: []byte{2}, Delete: remove})
 	}
 	return rows
 }

@@ -34,8 +34,8 @@ func (b *Batches) count(r Report, s State) {
 
 // Unfinished walks the batches of a shard that are not final, of all tenants, until f returns false.
 func Unfinished(scan taskactor.Scan, f func(id string) bool) error {
-	return scan(IndexInput, nil, nil, func(key, _ []byte) bool {
+	return scan(IndexInput, nil, nil, func(key, second []byte) bool {
 		_, id, ok := bytes.Cut(key, []byte{0})
-		return !ok || f(string(id))
+		return !ok || len(second) > 0 || f(string(id))
 	})
 }

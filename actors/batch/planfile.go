@@ -134,7 +134,7 @@ func (o *Options) openPlan(ctx context.Context, h *Header, head *planHead, from 
 	if err != nil {
 		return nil, err
 	}
-	return &planReader{file: r, in: bufio.NewReaderSize(r, 64<<10), size: uint64(info.Bytes), asks: len(h.Table.Questions), from: from}, nil
+	return &planReader{file: r, in: bufio.NewReaderSize(r, 64<<10), size: uint64(info.Bytes), asks: h.Table.asks(), from: from}, nil
 }
 
 // next returns a row; io.EOF after the last.

@@ -44,7 +44,7 @@ func ReadRecipe(b []byte) (*Table, error) {
 	if t.Evaluate != nil { // Each run of the recipe would skip the rows without a known answer.
 		return nil, recipeError(r.lines["table.evaluate"], "evaluate cannot be part of a recipe").WithRemedy("use autoglm eval --truth")
 	}
-	if len(t.Questions) == 0 {
+	if t.asks() == 0 {
 		return t, nil
 	}
 	q, err := t.Parse()

@@ -26,13 +26,17 @@ type procedure func(ctx context.Context, r *rounds, c *wholeColumn) error
 
 // HasRounds reports whether the table has a field that nodes before member.LevelRounds do not know.
 func (t *Table) HasRounds() bool {
-	return t.Accuracy != 0 || slices.ContainsFunc(t.Questions, func(q Question) bool { return q.Accuracy != 0 })
+	return t.asks() > len(t.Questions) || t.Accuracy != 0 ||
+		slices.ContainsFunc(t.Questions, func(q Question) bool { return q.Accuracy != 0 })
 }
 
 // procedureOf returns the procedure that fills the columns of a question, or nil.
 func (t *Table) procedureOf(q *columns.Questions, ask int) procedure {
 	if q.Asks[ask].Accuracy > 0 {
 		return askLess
+	}
+	if q.Asks[ask].Computed {
+		return mergeOrMatch
 	}
 	return nil
 }
@@ -50,6 +54,7 @@ type rounds struct {
 
 	predictions []predictions // of each question
 	cascades    []Cascade
+	matchings   []Matching
 	notes       []string // for Header.TableNotes
 	wide        bool     // as in planner
 }

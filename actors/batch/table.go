@@ -20,7 +20,7 @@ import (
 
 // Table is what a batch asks about the rows of a table, as its client says it.
 type Table struct {
-	Questions []Question `json:"questions" doc:"What is asked about each row."`
+	Questions []Question `json:"questions,omitzero" required:"false" doc:"What is asked about each row."`
 	Model     string     `json:"model,omitempty" required:"false" doc:"Default: the default model."`
 	System    string     `json:"system,omitempty" required:"false" doc:"System message of each question."`
 	Rows      int        `json:"rows,omitempty" required:"false" minimum:"0" doc:"Ask only about the first rows that have a question, as a preview. 0: all."`
@@ -44,6 +44,9 @@ type Table struct {
 	Accuracy       float64 `json:"accuracy,omitempty" required:"false" doc:"Ask less: this share of the cells agrees with the model."`
 	FirstModel     string  `json:"first_model,omitempty" required:"false" doc:"With accuracy: a cheaper model instead of a classifier."`
 	EmbeddingModel string  `json:"embedding_model,omitempty" required:"false" doc:"Default: the embedding model that is served."`
+
+	MergeSimilar []string `json:"merge_similar,omitempty" required:"false" doc:"Columns whose different spellings are grouped."`
+	Match        *Match   `json:"match,omitempty" required:"false" doc:"Find the counterpart of each row in a second table."`
 }
 
 // Question is asked about each row. Its answer fills one column, or those of Columns or Schema.
@@ -103,7 +106,10 @@ func (t *Table) NeedsFlows() bool {
 
 // model returns the model of all questions, or "" if they differ.
 func (t *Table) model() string {
-	model := cmp.Or(t.Questions[0].Model, t.Model)
+	model := t.Model
+	if t.asks() == len(t.Questions) { // Otherwise that model gets the questions about pairs.
+		model = cmp.Or(t.Questions[0].Model, t.Model)
+	}
 	if slices.ContainsFunc(t.Questions, func(q Question) bool { return cmp.Or(q.Model, t.Model) != model }) {
 		return ""
 	}
@@ -128,7 +134,7 @@ func (t *Table) questions() (*columns.Questions, error) {
 		return fault.New(fault.Invalid, "bulk.table", key, format, args...)
 	}
 	switch {
-	case len(t.Questions) == 0:
+	case t.asks() == 0:
 		return nil, bad("table.questions", "is empty").WithRemedy(`ask something about each row: [{"column":"country","question":"Country of {City}"}]`)
 	case len(t.Questions) > questionsMax:
 		return nil, bad("table.questions", "has %d questions; the limit is %d", len(t.Questions), questionsMax)
@@ -198,6 +204,9 @@ func (t *Table) questions() (*columns.Questions, error) {
 	if t.Confidence && !slices.ContainsFunc(q.Asks, func(a columns.Ask) bool { return len(a.Confidence) > 0 }) {
 		return nil, bad("table.confidence", "needs a column with choices, or a boolean").WithRemedy("add one, like 'topic: billing|other'")
 	}
+	if err := t.addMatching(q); err != nil {
+		return nil, err
+	}
 	if err := t.setAccuracy(q); err != nil {
 		return nil, err
 	}
@@ -245,9 +254,11 @@ func (o *Options) checkQuestions(ctx context.Context, h *Header) error {
 	}
 	rules := o.Rules(ctx)
 	for ask := 0; ask < len(q.Asks) && err == nil; ask++ {
-		if !q.Asks[ask].Computed {
-			err = rules(q.Spec(ask, "x"))
+		spec := q.Spec(ask, "x")
+		if q.Asks[ask].Computed {
+			spec = pairQuestions(h.Table).Spec(0, "x")
 		}
+		err = rules(spec)
 	}
 	return err
 }

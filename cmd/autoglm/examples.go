@@ -349,6 +349,8 @@ autoglm table mails.csv --ask 'Classify: {Text}' --columns 'topic: billing|techn
 autoglm table mails.csv --ask 'Read: {Text}' --columns 'due: date' --accuracy 0.95 --first-model small
 autoglm table shops.csv --ask 'city=City of {Address}' --ask 'state=State of {city}' --save-recipe places.yaml
 autoglm table invoices/ --ask 'total=Total of this invoice: {text}' --ocr-model glm-ocr --out totals.csv
+autoglm table customers.csv --merge-similar Company --out merged.csv
+autoglm table orders.csv --match customers.xlsx --match-on Buyer=Company --match-copy customer_id
 autoglm table new.csv --recipe places.yaml --out new.xlsx`,
 	"task": `
 autoglm task explain a1`,

@@ -32,6 +32,7 @@ type tableFlags struct {
 	collection           string
 	out, format, answers string
 	documents            documentFlags
+	matching             matchingFlags
 
 	fromFlag []bool // for each question of the job; false: it is from the recipe
 	job      tablerun.Job
@@ -46,6 +47,9 @@ the columns file and text. Images and scanned pages need --ocr-model.
 {Name} in a question stands for the cell in that column. It can also name a column that another
 question fills. A row is not asked about if all these cells are empty. If the table has a column
 with the name of a new one, it is replaced; a cell whose question fails keeps its value.
+
+--merge-similar groups the different spellings in a column, and --match finds the counterpart of
+each row in a second table. Both ask the model only about doubtful pairs, and need no --ask.
 
 A recipe holds questions and options in YAML. It can also give each question its own model, a
 condition and steps. Flags override or add to it.
@@ -107,6 +111,7 @@ func (f *tableFlags) addJobFlags(app *cli.App, cmd *cobra.Command) {
 		"`file` that stands for a separate set of answers (default: the shared answers of the tenant)")
 	flags.StringVar(&f.job.Window, "window", "7d", "`time` limit of the batch")
 	budgetFlag(cmd, &f.job.Budget, "(run the command again to raise it)")
+	f.matching.add(flags)
 	f.parameters.add(cmd)
 	priorityFlag(cmd, &f.job.Priority, "(default normal)")
 }
@@ -251,7 +256,7 @@ func (f *tableFlags) runJob(ctx context.Context, app *cli.App) error {
 		return &cli.TasksError{Text: fmt.Sprintf("%d questions have no answer: see the column %s; run the command again to ask them again",
 			cmp.Or(n.Failed, n.FailedCells), columns.ErrorsColumn)}
 	}
-	return documentsError(n.Documents)
+	return cmp.Or(unansweredPairs(n.Matchings), documentsError(n.Documents))
 }
 
 func (f *tableFlags) printSummary(app *cli.App, n tablerun.Count, took time.Duration) error {
@@ -265,6 +270,9 @@ func (f *tableFlags) printSummary(app *cli.App, n tablerun.Count, took time.Dura
 		if len(n.Cascades) > 0 {
 			summary["predicted"], summary["cascades"] = n.Predicted, n.Cascades
 		}
+		if len(n.Matchings) > 0 {
+			summary["matchings"] = n.Matchings
+		}
 		return app.PrintJSON(summary)
 	}
 	for _, c := range n.Cascades {
@@ -273,6 +281,7 @@ func (f *tableFlags) printSummary(app *cli.App, n tablerun.Count, took time.Dura
 	if f.documents.namedOutput {
 		defer fmt.Fprintln(app.Err, "the table is in", f.out)
 	}
+	printMatchings(app, n.Matchings)
 	if n.Job != "" {
 		line := fmt.Sprintf("job %s: %d of %d cells have an answer", n.Job, n.Cells-n.FailedCells, n.Cells)
 		if n.FailedRows > 0 {

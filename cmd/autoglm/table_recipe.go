@@ -39,7 +39,11 @@ func (f *tableFlags) readTableWith(ctx context.Context, app *cli.App, questions 
 	if f.fromFlag, err = addQuestions(t, questions); err != nil {
 		return err
 	}
-	if len(t.Questions) == 0 {
+	f.job.MatchPath = f.matching.path
+	if err := f.matching.apply(t, f.out, f.save); err != nil {
+		return err
+	}
+	if len(t.Questions)+len(t.MergeSimilar) == 0 && t.Match == nil {
 		return cli.Usage("there is no question: use --ask 'country=Country of {City}', or --recipe")
 	}
 	for i := range t.Questions {
@@ -148,10 +152,12 @@ func (f *tableFlags) saveRecipe(app *cli.App, input string) error {
 }
 
 // requestField finds the field of a request with which a message begins.
-var requestField = regexp.MustCompile(`^(4\d\d [A-Za-z ]+: )?'?(?:table\.)?(?:questions\[(\d+)\]\.(\w+)|(\w+))'? `)
+var requestField = regexp.MustCompile(`^(4\d\d [A-Za-z ]+: )?'?(?:table\.)?(?:questions\[(\d+)\]\.(\w+)|((?:match\.)?\w+))'? `)
 
 // fieldFlags are the flags that set the fields of a request.
 var fieldFlags = map[string]string{"questions": "--ask", "model": "--model", "system": "--system", "sample": "--sample",
+	"merge_similar": "--merge-similar", "match": "--match", "match.file_id": "--match", "match.columns": "--match-on",
+	"match.other_columns": "--match-on", "match.copy": "--match-copy",
 	"max_tokens": "--max-tokens", "temperature": "--temperature", "reasoning_effort": "--reasoning-effort", "params": "--param",
 	"completion_window": "--window", "priority": "--priority", "response_format": "the schema of --columns or --schema",
 	"collection": "--collection", "confidence": "--confidence",

@@ -20,7 +20,7 @@ func (q *Questions) CheckMistakes() error {
 		if err := checkPunctuation(a.Declared); err != nil {
 			return q.Named(i, err)
 		}
-		if len(q.parsed[i].Names) > 0 {
+		if len(q.parsed[i].Names) > 0 || a.Computed {
 			continue
 		}
 		remedy := "write a column in single braces, like {Name}"

@@ -49,7 +49,7 @@ func knowing(truth map[string]int) *scripted {
 func valuesOf(t testing.TB, rows ...string) *Values {
 	var v Values
 	for _, row := range rows {
-		if _, err := v.Add(strings.Split(row, "|")...); err != nil {
+		if _, err := v.Add(1, strings.Split(row, "|")...); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -211,7 +211,7 @@ func TestEmbeddingsAddCandidates(t *testing.T) {
 	model := always(Same)
 	require.Len(t, slices.Compact(merged(t, model, "Peking", "北京", "Oslo")), 3)
 	require.Empty(t, model.asked)
-	model.vectors = map[string][]float32{"Peking": {1, 0.1, 0}, "北京": {1, 0, 0.1}, "Oslo": {0, 1, 0}}
+	model.vectors = map[string][]float32{"Peking": {100, 10, 0}, "北京": {100, 0, 10}, "Oslo": {0, 100, 0}}
 	require.Equal(t, []string{"1 Peking text", "1 Peking model", "2 Oslo text", "3 failed text", "4 too text"},
 		merged(t, model, "Peking", "北京", "Oslo", "failed", "too"))
 }
@@ -234,9 +234,9 @@ func TestLimits(t *testing.T) {
 	require.Equal(t, []Member{{1, 0, ByText}, {1, 0, ByText}, {2, 2, ByText}}, members)
 	require.Equal(t, Counts{Values: 3, Long: 3}, counts)
 
-	_, err = (&Values{bytes: BytesMax}).Add("a")
+	_, err = (&Values{bytes: BytesMax}).Add(1, "a")
 	require.ErrorIs(t, err, ErrTooMany)
-	_, err = (&Values{texts: make([]string, ValuesMax)}).Add("a")
+	_, err = (&Values{texts: make([]string, ValuesMax)}).Add(1, "a")
 	require.ErrorIs(t, err, ErrTooMany)
 }
 

@@ -27,8 +27,8 @@ type Values struct {
 	bytes int
 }
 
-// Add counts the value of a row, and returns its position. It returns -1 if all cells are empty.
-func (v *Values) Add(cells ...string) (int, error) {
+// Add counts a value that so many rows have, and returns its position, or -1 for empty cells.
+func (v *Values) Add(rows int, cells ...string) (int, error) {
 	text := joinCells(cells)
 	if text == "" {
 		return -1, nil
@@ -44,7 +44,7 @@ func (v *Values) Add(cells ...string) (int, error) {
 		at, text = len(v.texts), strings.Clone(text) // The cell may be a part of a long row.
 		v.index[text], v.texts, v.rows, v.bytes = at, append(v.texts, text), append(v.rows, 0), v.bytes+len(text)
 	}
-	v.rows[at]++
+	v.rows[at] += rows
 	return at, nil
 }
 

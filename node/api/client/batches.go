@@ -109,7 +109,7 @@ type NewBatch struct {
 
 // Table is what a batch asks about the rows of a table.
 type Table struct {
-	Questions []Question `json:"questions"`
+	Questions []Question `json:"questions,omitzero"`
 	Model     string     `json:"model,omitempty"`  // "": the default
 	System    string     `json:"system,omitempty"` // message of each question
 	Rows      int        `json:"rows,omitempty"`   // only the first ones that have a question; 0: all
@@ -131,6 +131,9 @@ type Table struct {
 	Accuracy       float64 `json:"accuracy,omitempty"`        // share of the cells that must agree with the model; 0: it answers all
 	FirstModel     string  `json:"first_model,omitempty"`     // predicts cells instead of a classifier
 	EmbeddingModel string  `json:"embedding_model,omitempty"` // "": the one that is served
+
+	MergeSimilar []string `json:"merge_similar,omitempty"` // columns whose different spellings are grouped
+	Match        *Match   `json:"match,omitempty"`
 }
 
 // Question is asked about each row. One of Column, Columns and Schema names what its answer fills.

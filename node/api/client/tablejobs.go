@@ -21,6 +21,8 @@ type Job struct {
 	Supplied   int64  `json:"supplied"`   // completed lines that needed no engine
 	Incomplete int64  `json:"incomplete"` // completed lines whose answer is cut off or empty
 
+	Matchings []Matching `json:"matchings"` // of each merged column, and of the match
+
 	Round    *Round    `json:"round"`    // nil unless the job asks in rounds and has no Plan yet
 	Cascades []Cascade `json:"cascades"` // one for each question with an accuracy
 }

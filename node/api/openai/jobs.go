@@ -33,6 +33,8 @@ type jobObject struct {
 
 	Round    *batch.RoundProgress `json:"round,omitempty" required:"false" doc:"What the job works on before it has a plan."`
 	Cascades []batch.Cascade      `json:"cascades,omitempty" required:"false" doc:"A report for each question with an accuracy."`
+
+	Matchings []batch.Matching `json:"matchings,omitempty" required:"false" doc:"A report for each merged column, and for the match."`
 }
 
 func jobOf(s *batch.State) *jobObject {
@@ -43,6 +45,7 @@ func jobOf(s *batch.State) *jobObject {
 	o := &jobObject{ID: job.ID, Run: job.Run, Supplied: s.Supplied, Cut: s.Incomplete, Round: s.RoundProgress()}
 	if job.Plan != nil {
 		o.Plan, o.Cascades = &job.Plan.PlanCounts, job.Plan.Cascades
+		o.Matchings = job.Plan.Matchings
 	}
 	return o
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"path/filepath"
 	"time"
 
@@ -21,6 +22,7 @@ type Job struct {
 	Table     *batch.Table
 	Questions *columns.Questions // of Table
 	Path      string
+	MatchPath string            // of the second table, if Table.Match has no file
 	Name      string            // of the file, for people
 	Output    *tablefile.Output // Name and Format, to be checked before any question; nil for a sample
 	Server    string            // under whose address earlier versions kept their answers
@@ -71,6 +73,8 @@ type Count struct {
 
 	Documents DocumentCount // zero if the rows are those of a table file
 
+	Matchings []client.Matching
+
 	Format string // of the table
 	Wide   bool   // The table or an answer has characters beyond ASCII.
 
@@ -110,6 +114,9 @@ func (j *Job) Close() (err error) {
 }
 
 func (j *Job) ask(ctx context.Context) (c Count, err error) {
+	if err := j.uploadSecond(ctx); err != nil {
+		return c, err
+	}
 	table, err := j.request()
 	if err != nil {
 		return c, err
@@ -133,6 +140,9 @@ func (j *Job) ask(ctx context.Context) (c Count, err error) {
 			return c, err
 		}
 	}
+	for _, m := range c.Matchings {
+		j.note(m.Notes...)
+	}
 	if c.PauseReason != "" { // The same command continues this job, and then it does not pause.
 		return c, nil
 	}
@@ -155,13 +165,16 @@ func (j *Job) request() (*client.Table, error) {
 
 // upload stores the cells on the server. The same table is stored once.
 func (j *Job) upload(ctx context.Context) (err error) {
-	name := filepath.Base(j.Name)
-	key := "table-" + digest([]any{name, j.cells.hash})
-	j.file, err = j.Client.UploadFileOnce(ctx, name, j.cells.file, j.cells.size, key)
-	if fault.KindOf(err) == fault.Conflict { // The file of this key was deleted too often.
-		j.file, err = j.Client.UploadFileOnce(ctx, name, j.cells.file, j.cells.size, randomName())
-	}
+	j.file, err = j.uploadOnce(ctx, filepath.Base(j.Name), j.cells.file, j.cells.size, j.cells.hash)
 	return err
+}
+
+func (j *Job) uploadOnce(ctx context.Context, name string, content io.ReaderAt, size int64, hash []byte) (string, error) {
+	id, err := j.Client.UploadFileOnce(ctx, name, content, size, "table-"+digest([]any{name, hash}))
+	if fault.KindOf(err) == fault.Conflict { // The file of this key was deleted too often.
+		return j.Client.UploadFileOnce(ctx, name, content, size, randomName())
+	}
+	return id, err
 }
 
 // Estimate returns what the rest of the table would take after a sample.
@@ -198,6 +211,7 @@ func countOf(b *client.Batch) Count {
 		return c
 	}
 	c.Predicted, c.Cascades = int(plan.Predicted), job.Cascades
+	c.Matchings = job.Matchings
 	c.Job, c.Reused, c.planned = job.ID, int(plan.Reused), true
 	c.Lines, c.Ended = int(plan.New-plan.Auxiliary), int(b.Counts.Completed+b.Counts.Failed-plan.Auxiliary)
 	c.Questions = int(plan.New + plan.Refused - job.Supplied - plan.Auxiliary)

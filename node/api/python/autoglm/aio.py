@@ -127,14 +127,14 @@ class AsyncClient:
         return await self._run(Client.map, data, question, **options)
 
     @overload
-    async def run(self, data: FrameT, recipe: Recipe, *, fresh: bool = ..., progress: bool = ...,
+    async def run(self, data: FrameT, recipe: Recipe = ..., *, fresh: bool = ..., progress: bool = ...,
                   errors: Errors = ..., **fields: Any) -> FrameT: ...
 
     @overload
-    async def run(self, data: Path | Iterable[Mapping[str, Any]], recipe: Recipe, *, fresh: bool = ...,
+    async def run(self, data: Path | Iterable[Mapping[str, Any]], recipe: Recipe = ..., *, fresh: bool = ...,
                   progress: bool = ..., errors: Errors = ..., **fields: Any) -> Answers[dict[str, Any]]: ...
 
-    async def run(self, data: Any, recipe: Recipe, **options: Any) -> Any:
+    async def run(self, data: Any, recipe: Recipe = (), **options: Any) -> Any:
         """See Client.run."""
         return await self._run(Client.run, data, recipe, **options)
 

@@ -17,6 +17,7 @@ from .cells import write_table
 from .collection import READ_WAIT, AddedFiles, Adder, Passages, files_of, path_of, search, source_of
 from .errors import AnswerWarning, InvalidError, QuestionsError, TaskError
 from .job import MEMORY_MAX, Job
+from .matching import FILE_FIELDS, add_matching, compared
 from .nodes import from_environment
 from .outcome import Outcome
 from .report import Report, of_task, wait, write
@@ -32,7 +33,6 @@ Path = str | os.PathLike[str]
 Recipe = str | Mapping[str, Any] | Sequence[Mapping[str, Any]]
 
 POLL = 10  # seconds that a node may wait for the end of a task
-FILE_FIELDS = ("sheet", "header_row", "no_header", "encoding")  # of a recipe; they apply only to a file
 
 
 class Client:
@@ -214,20 +214,23 @@ class Client:
             raise
 
     @overload
-    def run(self, data: FrameT, recipe: Recipe, *, fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
+    def run(self, data: FrameT, recipe: Recipe = ..., *, fresh: bool = ..., progress: bool = ..., errors: Errors = ...,
             **fields: Any) -> FrameT: ...
 
     @overload
-    def run(self, data: Path | Iterable[Mapping[str, Any]], recipe: Recipe, *, fresh: bool = ..., progress: bool = ...,
-            errors: Errors = ..., **fields: Any) -> Answers[dict[str, Any]]: ...
+    def run(self, data: Path | Iterable[Mapping[str, Any]], recipe: Recipe = ..., *, fresh: bool = ...,
+            progress: bool = ..., errors: Errors = ..., **fields: Any) -> Answers[dict[str, Any]]: ...
 
-    def run(self, data: Any, recipe: Recipe, *, fresh: bool = False, progress: bool = True, errors: Errors = "keep",
-            **fields: Any) -> Any:
+    def run(self, data: Any, recipe: Recipe = (), *, fresh: bool = False, progress: bool = True,
+            errors: Errors = "keep", **fields: Any) -> Any:
         """Asks several questions about each row of a table. A question may name a column that another one fills.
 
         recipe: a list of questions like {"column": "city", "question": "City of {Address}"}, a whole recipe as a dict,
             or the name of a recipe on the server. The schema of a question may be a dataclass or a Pydantic model.
-        fields: replace those of the recipe, like model="small" or sample=20.
+        fields: replace those of the recipe, like model="small" or sample=20. These two need no recipe:
+            merge_similar="Name" groups the spellings in a column, or in each of a list of columns.
+            match=other finds the counterpart of each row in another table or file. With options, it is a dict like
+            {"table": other, "columns": ["Name"], "copy": ["id"]}.
 
         See map for the other arguments and the result.
         """
@@ -273,15 +276,17 @@ class Client:
     def _table(self, recipe: Recipe, fresh: bool, fields: Mapping[str, Any]
                ) -> tuple[dict[str, Any], list[Schema | None]]:
         """Returns the table object of a recipe, and the schema of each question."""
-        table = {**self._recipe(recipe), **fields, **({"fresh": True} if fresh else {})}
-        questions = table.get("questions")
+        base = self._recipe(recipe)
+        table = {**base, **fields, **({"fresh": True} if fresh else {})}
+        computed = add_matching(self._nodes, table, base)
+        questions = table.get("questions", () if computed else None)
         if not isinstance(questions, (list, tuple)) or not all(isinstance(q, Mapping) for q in questions):
             raise InvalidError("the recipe has no list of questions",
                                'write each like {"column": "city", "question": "City of {Address}"}')
         forms = [None if q.get("schema") is None else schema_of(q["schema"]) for q in questions]
         table["questions"] = [{**{name: value for name, value in q.items() if value is not None},
                                **({"schema": form.json} if form else {})} for q, form in zip(questions, forms)]
-        return table, forms
+        return table, [*forms, *[None] * computed]
 
     def _upload(self, store: Store, data: Rows | pathlib.Path, table: Mapping[str, Any], content: IO[bytes]) -> Job:
         """Returns a job that has its file and has not started."""
@@ -452,6 +457,7 @@ def _content(data: Rows | pathlib.Path, tables: Sequence[Mapping[str, Any]]) -> 
     texts = "".join(f"{q.get('question', '')} {q.get('when', '')} {' '.join(map(str, q.get('checks') or ()))}"
                     for table in tables for q in table["questions"])
     for table in tables:
+        texts += compared(table, data.names)
         truth = (table.get("evaluate") or {}).get("truth")
         texts += "".join(f"{{{name}}}" for name in truth.values()) if isinstance(truth, Mapping) else ""
     write_table(content, data.names, data.column, data.size, texts)

@@ -21,6 +21,18 @@ IMPORT_BYTES = 512 << 10  # of answers in one request
 MEMORY_MAX = 8 << 20  # bytes of a temporary file that stay in memory
 
 
+def upload_once(nodes: Nodes, filename: str, content: IO[bytes]) -> str:
+    """Uploads a table, and returns its id. The server keeps the same content only once."""
+    digest = hashlib.sha256(json.dumps(filename).encode())
+    content.seek(0)
+    while chunk := content.read(1 << 20):
+        digest.update(chunk)
+    try:
+        return str(nodes.upload(filename, content, "python-" + digest.hexdigest())["id"])
+    except ConflictError:  # The file was deleted too often.
+        return str(nodes.upload(filename, content, uuid.uuid4().hex)["id"])
+
+
 class Job:
     """Asks the questions of a table object about a file."""
 
@@ -35,15 +47,8 @@ class Job:
         self.pause_reason = ""  # why the job has not asked all questions
 
     def upload(self, filename: str, content: IO[bytes]) -> None:
-        """Uploads the table. The server keeps the same content only once."""
-        digest = hashlib.sha256(json.dumps(filename).encode())
-        content.seek(0)
-        while chunk := content.read(1 << 20):
-            digest.update(chunk)
-        try:
-            self._file = self._nodes.upload(filename, content, "python-" + digest.hexdigest())["id"]
-        except ConflictError:  # The file was deleted too often.
-            self._file = self._nodes.upload(filename, content, uuid.uuid4().hex)["id"]
+        """Uploads the table."""
+        self._file = upload_once(self._nodes, filename, content)
         self._key = hashlib.sha256(json.dumps([sorted(self._nodes.bases), self._file, self._table]).encode()).digest()
 
     def import_answers(self, known: Callable[[str], str | None]) -> None:
