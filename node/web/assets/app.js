@@ -3,6 +3,8 @@
 import { h, verbatim } from './lib/dom.js';
 import { problemOf } from './lib/api.js';
 import { isTemporary, proof, proofName } from './lib/credentials.js';
+import { clearDrafts } from './lib/draft.js';
+import { live } from './lib/live.js';
 import { language, locale, rich, switchLanguage, t } from './lib/i18n.js';
 import { parse, to } from './lib/route.js';
 import { refreshTimes } from './lib/format.js';
@@ -105,10 +107,12 @@ async function show() {
   const page = /** @type {Page} */ (document.createElement(`ag-page-${entry.name}`));
   page.route = route;
   main.replaceChildren(page);
+  if (live.paused) live.paused = false; // Not every page has a button that resumes.
   scrollTo(0, 0);
 }
 
 async function signOut() {
+  clearDrafts();
   try {
     await closeSession();
   } catch {
@@ -186,6 +190,9 @@ document.body.append(h('a', { class: 'skip', href: '#content', onclick: skip }, 
 addEventListener('hashchange', () => nav.hidden || show());
 addEventListener('storage', (event) => event.key === proofName() && location.reload()); // Another tab signed in or out.
 addEventListener('keydown', shortcuts);
+for (const type of /** @type {const} */ (['dragover', 'drop'])) { // A file that misses its zone must not replace the page.
+  addEventListener(type, (event) => event.dataTransfer?.types.includes('Files') && event.preventDefault());
+}
 addEventListener('signed-out', () => { if (!nav.hidden && !caller().open) signIn(); });
 setInterval(() => refreshTimes(document), 10_000);
 void start();

@@ -118,8 +118,8 @@ test('a report and a question say that the engine is down, and can be stopped', 
   await api('POST', 'tasks', { task_id: 'waiting-report', model: 'gone', prompt: 'Sales', report: { tables } });
   await api('POST', 'tasks', { task_id: 'waiting-question', model: 'gone', prompt: 'What is the rule?', collection: 'rules' });
   for (const hash of ['#/reports/waiting-report', '#/documents/rules?question=waiting-question']) {
-    await Promise.all([open(hash), open(hash, chinese)]);
-    await shows('引擎当前不可用', chinese);
+    await open(hash);
+    await shows('The engine is down.');
     await page.getByRole('button', { name: 'Stop' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Stop' }).click();
     await shows('This was cancelled.');

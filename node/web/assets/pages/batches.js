@@ -13,6 +13,7 @@ import { ask, view } from '../parts/dialog.js';
 import { tableDrop } from '../parts/drop-zone.js';
 import { isTrial, jobID, jobState, nameOf, progressOf } from '../parts/job-status.js';
 import { loading } from '../parts/notice.js';
+import { newSchedule } from '../parts/schedule-form.js';
 import { batchView } from './batch.js';
 
 /** @typedef {import('../parts/job-status.js').Batch} Batch */
@@ -39,7 +40,9 @@ class Batches extends Page {
       { title: t('New columns'), cell: (r) => verbatim(r.columns?.join(', ')), class: 'long wide-only' },
       { title: t('recipe::Saved'), cell: (r) => when(r.saved_at), class: 'wide-only' },
       ...this.#actions((/** @type {Recipe} */ r) => [
-        this.#button(t('Run on a file…'), () => runRecipe(r.name)), this.#button(t('Delete…'), () => deleteRecipe(r.name))]),
+        this.#button(t('Run on a file…'), () => runRecipe(r.name)),
+        this.#button(t('recipe::Schedule…'), () => newSchedule({ job: { recipe: r.name } })),
+        this.#button(t('Delete…'), () => deleteRecipe(r.name))]),
     ],
   });
   #recipeSection = section(t('Saved recipes'), null, this.#recipes);

@@ -59,7 +59,7 @@ function pullProgress(pull) {
 /** The new model is swapped in, so that the shipped one no longer takes tasks without a model. */
 function pullForm() {
   const choice = h('select', { name: 'choice' }, h('option', { value: '' }, t('Another model…')));
-  const other = field({ name: 'path', label: t('Name on Hugging Face or ModelScope'), placeholder: 'OWNER/REPO', required: true });
+  const other = field({ name: 'path', label: t('Name on Hugging Face or ModelScope'), example: 'OWNER/REPO', required: true });
   const input = /** @type {HTMLInputElement} */ (other.querySelector('input'));
   const chosen = () => { other.hidden = input.disabled = choice.value !== ''; };
   choice.addEventListener('change', chosen);
@@ -74,7 +74,7 @@ function pullForm() {
     const { engines, recommended = [] } = await get('engines', {}, signal);
     if (!engine) {
       const first = recommended.find((r) => r.tested) ?? recommended[0];
-      choice.prepend(...recommended.map((r) => h('option', { value: r.reference },
+      choice.prepend(...recommended.map((r) => h('option', { value: r.reference, translate: 'no' },
         `${r.reference} (${bytes(r.bytes)}${r.tested ? '' : `, ${t('not tested')}`})`)));
       choice.value = first?.reference ?? '';
       chosen();

@@ -9,16 +9,10 @@ import { to } from '../lib/route.js';
 import { may } from '../lib/session.js';
 import { ask } from './dialog.js';
 import { loading, trouble } from './notice.js';
+import { waitingNotice } from './waiting.js';
 
-/** @type {Record<string, string>} by the code of an explanation */
-const obstacles = {
-  engine_down: t('The engine is down. The work continues when it is back.'),
-  no_engine: t('No engine serves the model. The work continues when one is loaded.'),
-  model_loading: t('The model is loading. The work continues when it is ready.'),
-  engine_paused: t('The engine is overloaded or refuses requests. The work continues when it accepts them.'),
-  quota: t('A quota or budget is used up. The work continues when it is renewed or raised.'),
-  backoff: t('An attempt failed. It will be repeated.'),
-};
+/** These reasons for a wait are part of normal work. */
+const ordinary = ['attempt', 'queue', 'engine_busy', 'nothing'];
 
 /** @type {[RegExp, string][]} The explanation of a task names its stage. */
 const stages = [
@@ -31,7 +25,7 @@ const stages = [
 
 /** @param {{ code: string, text: string }} why */
 function activity(why) {
-  if (obstacles[why.code]) return h('p', { class: 'notice caution' }, obstacles[why.code]);
+  if (!ordinary.includes(why.code)) return waitingNotice(why);
   return h('p', {}, state('running', stages.find(([pattern]) => pattern.test(why.text))?.[1] ?? t('Working…')));
 }
 
@@ -46,7 +40,7 @@ export const failureOf = (task) => (task.state === 'cancelled' ? h('p', { class:
  */
 export function taskProgress(id, o) {
   const status = h('div', { role: 'status' }, loading());
-  const elapsed = h('span', { class: 'faint' });
+  const elapsed = h('span', { class: 'faint', 'aria-live': 'off' });
   const cancel = () => ask({ title: t('Stop this work?'), action: t('Stop'), danger: true,
     act: () => send('POST', `${at('tasks', id)}/cancel`, {}) });
   const actions = h('div', { class: 'more', hidden: true }, may('submit') && h('button', { type: 'button', onclick: cancel }, t('Stop')),

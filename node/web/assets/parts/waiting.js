@@ -19,6 +19,7 @@ const faults = {
 const delays = {
   not_before: t('The task waits for its start time.'),
   model_not_loaded: t('The task waits until its model is loaded.'),
+  model_loading: t('The model is loading. The task continues when it is ready.'),
   engine_busy: t('All engines for this model are busy.'),
   queue: t('The task is about to start.'),
   quota: t('A quota or budget of the tenant is used up.'),

@@ -146,6 +146,7 @@ export default {
   'Saved recipes': '已保存的方案',
   'New columns': '新增列',
   'recipe::Saved': '保存时间',
+  'recipe::Schedule…': '定时运行…',
   'Run on a file…': '用于新文件…',
   'Run the recipe {name}': '运行方案“{name}”',
   'Delete the recipe {name}?': '删除方案“{name}”？',
@@ -154,12 +155,7 @@ export default {
   // Progress of reports and questions
   'Only the shipped model is loaded, which cannot write text or read documents. {link}':
     '目前只有内置模型，它不会撰写文字，也不会阅读文档。{link}',
-  'The engine is down. The work continues when it is back.': '引擎当前不可用，恢复后会自动继续。',
-  'No engine serves the model. The work continues when one is loaded.': '没有引擎提供此模型，加载后会自动继续。',
-  'The model is loading. The work continues when it is ready.': '模型正在加载，就绪后会自动继续。',
-  'The engine is overloaded or refuses requests. The work continues when it accepts them.': '引擎过载或正在拒绝请求，恢复后会自动继续。',
-  'A quota or budget is used up. The work continues when it is renewed or raised.': '配额或预算已用完，重置或调高后会自动继续。',
-  'An attempt failed. It will be repeated.': '本次尝试失败，稍后会自动重试。',
+  'The model is loading. The task continues when it is ready.': '模型正在加载，就绪后任务会自动继续。',
   'Reading the table…': '正在读取表格…',
   'Computing the numbers…': '正在计算数据…',
   'Writing the summary…': '正在撰写摘要…',
