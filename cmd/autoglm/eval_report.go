@@ -38,8 +38,9 @@ func (r *evalReport) print(app *cli.App) error {
 		for _, c := range job.Columns {
 			printColumn(&out, &c)
 		}
-		fmt.Fprintf(&out, "job %s: %d asked, %d reused; %d tokens in, %d out%s; %v\n\n", job.Job, job.Asked, job.Reused,
-			job.PromptTokens, job.OutputTokens, costText(&job), time.Duration(job.Seconds*float64(time.Second)).Round(100*time.Millisecond))
+		fmt.Fprintf(&out, "job %s: %d asked, %d reused; %s%s; %v\n\n", job.Job, job.Asked, job.Reused,
+			cli.Tokens(job.PromptTokens, job.OutputTokens), costText(&job),
+			time.Duration(job.Seconds*float64(time.Second)).Round(100*time.Millisecond))
 	}
 	if len(r.Jobs) > 1 {
 		r.printComparison(&out)
@@ -52,7 +53,7 @@ func costText(job *batch.JobScore) string {
 	if job.Cost == 0 {
 		return ""
 	}
-	return strings.TrimRight(fmt.Sprintf("; cost %.4f %s", job.Cost, job.Currency), " ")
+	return "; cost " + cli.Cost(job.Cost, job.Currency)
 }
 
 func printColumn(out *strings.Builder, c *batch.ScoredColumn) {

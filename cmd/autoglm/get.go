@@ -123,11 +123,11 @@ func writeTask(app *cli.App, t *wire.Task, why string) error {
 	if t.Usage.TotalTokens > 0 {
 		row("tokens", fmt.Sprintf("%d in, %d out", t.Usage.PromptTokens, t.Usage.CompletionTokens))
 		if t.Usage.Cost > 0 {
-			row("cost", task.Money{Nanos: task.NanosOf(t.Usage.Cost), Currency: t.Usage.Currency}.String())
+			row("cost", cli.Cost(t.Usage.Cost, t.Usage.Currency))
 		}
 		if t.Usage.Costs != nil {
 			for _, cost := range *t.Usage.Costs {
-				row("cost", cost.String())
+				row("cost", cli.Cost(cost.Nanos.Float(), cost.Currency))
 			}
 		}
 	}

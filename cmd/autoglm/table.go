@@ -328,7 +328,7 @@ func labelOf(n tablerun.Count) string {
 		s += fmt.Sprintf(", %d reused", n.Reused)
 	}
 	if n.Cost > 0 {
-		s += fmt.Sprintf(", cost %.2f", n.Cost)
+		s += ", cost " + cli.Cost(n.Cost, n.Currency)
 	}
 	return s
 }
@@ -338,9 +338,9 @@ func summaryOf(n tablerun.Count) string {
 	if len(n.Cascades) > 0 {
 		s += fmt.Sprintf(", %d predicted", n.Predicted)
 	}
-	s += fmt.Sprintf("; %d tokens in, %d out", n.InputTokens, n.OutputTokens)
+	s += "; " + cli.Tokens(n.InputTokens, n.OutputTokens)
 	if n.Cost > 0 {
-		s += fmt.Sprintf("; cost %.2f", n.Cost)
+		s += "; cost " + cli.Cost(n.Cost, n.Currency)
 	}
 	return s
 }
@@ -404,10 +404,10 @@ func (f *tableFlags) showSample(ctx context.Context, app *cli.App, n tablerun.Co
 }
 
 func estimateOf(e *client.Estimate) string {
-	s := fmt.Sprintf("the whole table: %d rows, %d more questions, about %d tokens in, %d out",
-		e.Rows, e.New, e.PromptTokens, e.OutputTokens)
+	s := fmt.Sprintf("the whole table: %d rows, %d more questions, about %s",
+		e.Rows, e.New, cli.Tokens(e.PromptTokens, e.OutputTokens))
 	if e.Cost > 0 {
-		s += fmt.Sprintf(", cost %.2f", e.Cost)
+		s += ", cost " + cli.Cost(e.Cost, "")
 	}
 	if e.Seconds != nil {
 		s += fmt.Sprintf(", %v with all engines", time.Duration(*e.Seconds*float64(time.Second)).Round(time.Second))

@@ -134,10 +134,10 @@ func (f *tableFlags) readDocuments(ctx context.Context, app *cli.App) error {
 func documentSummaryOf(c tablerun.DocumentCount) string {
 	s := fmt.Sprintf("%d of %d files read, with %d pages", c.Files-c.FailedFiles, c.Files, c.Pages)
 	if c.Recognized+c.Failed > 0 {
-		s += fmt.Sprintf("; %d recognized (%d reused), %d tokens in, %d out", c.Recognized, c.Reused, c.InputTokens, c.OutputTokens)
+		s += fmt.Sprintf("; %d recognized (%d reused), %s", c.Recognized, c.Reused, cli.Tokens(int64(c.InputTokens), int64(c.OutputTokens)))
 	}
 	if c.Cost > 0 {
-		s += fmt.Sprintf(", cost %.2f", c.Cost)
+		s += ", cost " + cli.Cost(c.Cost, "")
 	}
 	if c.Unread > 0 {
 		s += fmt.Sprintf("; %d unread", c.Unread)

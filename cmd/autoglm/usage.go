@@ -19,7 +19,7 @@ func newUsage(app *cli.App) *cobra.Command {
 		Use: "usage", Short: "Show tasks, tokens and cost by day, tenant and model", Args: cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Shows the usage of the current month, or of a range of days. Days are in UTC. The figures include deleted tasks.\n" +
-			"The operator sees all tenants, and others see their own. -o csv writes CSV. More: docs/quotas.md.",
+			"The operator sees all tenants, and others see their own. -o csv writes exact figures as CSV. More: docs/quotas.md.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if month != "" && q.From+q.To != "" {
 				return cli.Usage("--month does not work with --from and --to: use one of them")
@@ -79,9 +79,14 @@ func writeUsage(w io.Writer, r *wire.UsageReport) error {
 	tab := cli.NewTable(header...)
 	add := func(row wire.UsageRow, label string) {
 		var cells []any
-		for _, cell := range r.Cells(row) {
-			cells = append(cells, cell)
+		for _, group := range r.Cells(row)[:len(r.GroupBy)] {
+			cells = append(cells, group)
 		}
+		for _, n := range []int64{row.Tasks, row.Completed, row.Failed, row.Cancelled,
+			row.PromptTokens, row.CompletionTokens, row.TotalTokens} {
+			cells = append(cells, cli.Count(n))
+		}
+		cells = append(cells, cli.Cost(row.Cost, ""), row.Currency)
 		if label != "" {
 			cells[0] = label
 		}

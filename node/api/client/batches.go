@@ -59,6 +59,7 @@ type BatchUsage struct {
 	InputTokens  int64   `json:"input_tokens"`
 	OutputTokens int64   `json:"output_tokens"`
 	Cost         float64 `json:"cost"`
+	Currency     string  `json:"currency,omitempty"`
 }
 
 // Final tells whether the batch is for ever as it is.
