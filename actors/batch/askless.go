@@ -158,6 +158,10 @@ func (r *rounds) inherit(ctx context.Context, ask int) (inherited bool, err erro
 	}
 	plan := earlier.Header.plan()
 	at := slices.IndexFunc(plan.Cascades, func(c Cascade) bool { return c.Question == ask })
+	first := r.q.Asks[ask].Columns[0].Name
+	if earlier.Header.Job.Renewed[first] != r.header.Job.Renewed[first] { // The whole column is asked again.
+		return false, nil
+	}
 	if at < 0 || earlier.Header.Table.text() != r.header.Table.text() || !slices.Equal(plan.Examples[ask], r.q.Asks[ask].Examples) ||
 		plan.Cascades[at].Reason != "" && earlier.Phase != Completed { // The reason may be gone.
 		return false, nil

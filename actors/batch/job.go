@@ -24,6 +24,8 @@ type Job struct {
 
 	// Renewed has, by the first column of a question, the run that last asked all of it again.
 	Renewed map[string]int `json:"renewed,omitempty"`
+
+	edited bool // The run is being created with other questions.
 }
 
 // Plan is what the expansion of a run has found.
@@ -148,7 +150,7 @@ func (b *Batches) nextRun(ctx context.Context, last Item, request string, again 
 	h.InputFile, h.TableFile, h.Cells, h.TableNotes = h.Input(), "", "", nil
 	h.RetryOf, h.Job = last.ID, &Job{ID: h.Job.ID, Run: h.Job.Run + 1, Request: request, EmbeddingModel: h.Job.EmbeddingModel}
 	h.Priority, h.Budget, h.Name = last.State.Priority, last.State.Budget, last.State.Name
-	h.Job.Renewed = map[string]int{}
+	h.Job.Renewed, h.Job.edited = map[string]int{}, again.Table != nil
 	maps.Copy(h.Job.Renewed, last.State.Header.Job.Renewed)
 	for _, column := range again.renew {
 		h.Job.Renewed[column] = h.Job.Run

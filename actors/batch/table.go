@@ -278,7 +278,7 @@ func (b *Batches) checkTable(ctx context.Context, id string, h *Header) error {
 	if err := b.o.checkQuestions(ctx, h); err != nil {
 		return err
 	}
-	if h.Table.HasRounds() && job.Run == 1 { // Later runs may need neither of these models.
+	if h.Table.HasRounds() && (job.Run == 1 || job.edited) { // Other runs may need neither of these models.
 		if job.EmbeddingModel, err = b.o.checkHelpers(ctx, h.Table, q); err != nil {
 			return err
 		}

@@ -10,8 +10,9 @@
 // cost one child and not the node. Its path through the code:
 //
 //	main ─► life ─► socket, gguf (the file), llama (the binding), chat (the template) ─► jinja
+//	         ├────► kernels (products and attention)
 //	         ├────► cores (the number of threads)
-//	         └────► openai (HTTP) ─► grammar (JSON schemas) ─► engine (continuous batching) ─► sample, llama ─► kernels
+//	         └────► openai (HTTP) ─► grammar (JSON schemas) ─► engine (continuous batching) ─► sample, llama
 //
 // Routes: POST /v1/chat/completions, /v1/completions, /v1/embeddings, /tokenize; GET /v1/models, /health, /metrics.
 //
