@@ -43,12 +43,13 @@ func newForcer(v *Vocab) *forcer {
 	return f
 }
 
-// follow calls add with each forced token, until it returns false. add must let m accept the token.
-func (f *forcer) follow(m Matcher, add func(token int32) bool) {
-	text := f.text(m)
+// follow calls add with each forced token, until add or inTime returns false. add must let m accept
+// the token.
+func (f *forcer) follow(m Matcher, inTime func() bool, add func(token int32) bool) {
+	text := f.text(m, inTime)
 	for _, token := range f.split(text) {
 		// A model that writes `":"` as one token must not get `":` instead.
-		if f.continues(m, text) || !add(token) {
+		if !inTime() || f.continues(m, text) || !add(token) {
 			return
 		}
 		text = text[len(f.vocab.Pieces[token]):]
@@ -59,9 +60,9 @@ func (f *forcer) follow(m Matcher, add func(token int32) bool) {
 }
 
 // text returns the whole characters with which every continuation begins.
-func (f *forcer) text(m Matcher) string {
+func (f *forcer) text(m Matcher, inTime func() bool) string {
 	var text []byte
-	for len(text) < forcedBytesMax && !m.Allows(f.vocab.End) {
+	for len(text) < forcedBytesMax && inTime() && !m.Allows(f.vocab.End) {
 		next := m.Allowed(f.bytes)
 		if len(next) != 1 {
 			break

@@ -37,7 +37,8 @@ func (e *Engine) force(s *slot) (more []Answer) {
 		return nil
 	}
 	began, before := e.config.Clock(), s.matching
-	e.forcer.follow(s.job.Matcher, func(token int32) bool {
+	inTime := func() bool { return before+e.config.Clock().Sub(began) <= matchingMax }
+	e.forcer.follow(s.job.Matcher, inTime, func(token int32) bool {
 		var chance *LogProb
 		if s.job.LogProbs >= 0 {
 			certain := []sample.Scored{{Token: token}}

@@ -81,7 +81,7 @@ static int usable_count;
 
 __attribute__((constructor)) static void find_usable(void) {
     __builtin_cpu_init();
-    if (!__builtin_cpu_supports("avx2") || !__builtin_cpu_supports("fma") || !__builtin_cpu_supports("f16c")) return;
+    if (!__builtin_cpu_supports("avx2") || !__builtin_cpu_supports("fma")) return; // All of these also have F16C.
     usable[usable_count++] = (struct kernels){"AVX2", product_avx2, attention_avx2};
 #ifdef HAS_AVX_VNNI
     if (__builtin_cpu_supports("avxvnni")) usable[usable_count++] = (struct kernels){"AVX-VNNI", product_avxvnni, attention_avxvnni};
