@@ -72,6 +72,15 @@ func (h *Header) questions() (*columns.Questions, error) {
 	return q, err
 }
 
+// renewal is added to the request of a column that was asked again, so that no earlier answer has
+// the same request.
+func (j *Job) renewal(column string) string {
+	if run := j.Renewed[column]; run > 0 {
+		return " " + j.ID + " " + strconv.Itoa(run)
+	}
+	return ""
+}
+
 // runID returns the id of a run of the job that the batch belongs to.
 func (j *Job) runID(batch string, run int) string {
 	if run == 1 {
@@ -165,7 +174,7 @@ func (b *Batches) nextRun(ctx context.Context, last Item, request string, again 
 			s, err = there, nil
 		}
 	}
-	if err == nil && (again.Table != nil && s.Header.Table.text() != h.Table.text() ||
+	if err == nil && (again.Table != nil && s.Header.Job.Request != request && s.Header.Table.text() != h.Table.text() ||
 		len(again.renew) > 0 && !maps.Equal(s.Header.Job.Renewed, h.Job.Renewed)) { // That run lacks this change.
 		return b.nextRun(ctx, Item{id, s}, request, again)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/open-autoglm/autoglm/actors/batch/answercache"
@@ -94,10 +93,7 @@ func (o *Options) openCache(ctx context.Context, tenantName string, h *Header, q
 		if h.plan() == nil && q.Asks[i].TakesExamples() {
 			q.Asks[i].Examples = examplesOf(list)
 		}
-		c.requests = append(c.requests, requestOf(q, i))
-		if run := h.Job.Renewed[q.Asks[i].Columns[0].Name]; run > 0 { // No earlier answer has this request.
-			c.requests[i] += " " + h.Job.ID + " " + strconv.Itoa(run)
-		}
+		c.requests = append(c.requests, requestOf(q, i)+h.Job.renewal(q.Asks[i].Columns[0].Name))
 		c.versions = append(c.versions, "")
 		if o.Versions != nil {
 			if c.versions[i], err = o.Versions(tenant.With(ctx, tenantName), q.Spec(i, "")); err != nil {

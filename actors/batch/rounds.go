@@ -135,6 +135,7 @@ func cachedUnder(customID string) string {
 // that neither this run nor the cache has answered. Corrections are not used. q need not be r.q.
 func (r *rounds) ask(ctx context.Context, round Round, q *columns.Questions, ask int, prompts []string) ([]columns.Answer, error) {
 	model, request := r.cache.engines.model(cmp.Or(q.Asks[ask].Model, q.Model)), requestOf(q, ask)
+	request += r.header.Job.renewal(round.Column)
 	ids := make([]string, len(prompts))
 	for i, prompt := range prompts {
 		ids[i] = r.cache.requestID(model, request, prompt)

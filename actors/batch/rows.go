@@ -91,6 +91,9 @@ func (b *Batches) Rows(ctx context.Context, id string, query RowQuery) (*RowPage
 	defer x.close() //nolint:errcheck // It was only read.
 	p := &pager{answered: x, query: query, page: &RowPage{Batch: newest.ID, Status: newest.State.Phase.Status(), Rows: []Row{},
 		Columns: append([]string{}, x.head.Columns...), Total: x.planned, Matched: x.planned, Last: query.After}}
+	if x.batches[0] != newest.ID && newest.State.Phase == InProgress { // The newest run is in a round.
+		p.page.Status = Validating.Status()
+	}
 	for _, a := range x.q.Asks {
 		var names []string
 		for _, c := range a.Columns {

@@ -2,6 +2,7 @@ package tablerun
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -133,6 +134,10 @@ func (j *Job) ask(ctx context.Context) (c Count, err error) {
 		return c, err
 	}
 	for newest := b.ID; newest != ""; { // A correction through the API starts another run.
+		if edited, err := j.edited(ctx, b.ID, newest); edited || err != nil {
+			return c, cmp.Or[error](err, fault.New(fault.Conflict, "table.ask", newest, "somebody has changed the questions of the job").
+				WithRemedy("run the command again"))
+		}
 		if c, err = j.watch(ctx, newest); err == nil {
 			newest, err = j.download(ctx, newest, &c)
 		}

@@ -1,7 +1,9 @@
 package tablerun
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -68,8 +70,12 @@ func (j *Job) create(ctx context.Context, id string, r run, table *client.Table)
 // needed.
 func (j *Job) resume(ctx context.Context, r run) (*client.Batch, error) {
 	b, err := j.newest(ctx, r.batch)
+	edited := false
+	if err == nil {
+		edited, err = j.edited(ctx, r.batch, b.ID)
+	}
 	switch {
-	case fault.KindOf(err) == fault.NotFound: // It was deleted, or is in another cluster.
+	case edited, fault.KindOf(err) == fault.NotFound: // It was deleted, or is in another cluster.
 		return nil, nil
 	case err != nil || b.Status == "failed":
 		return nil, err
@@ -91,6 +97,24 @@ func (j *Job) resume(ctx context.Context, r run) (*client.Batch, error) {
 		return b, nil
 	}
 	return j.Client.RetryBatch(ctx, b.ID, client.RetryBatch{Window: j.Window, Priority: j.Priority, Budget: j.Budget}, "table-"+b.ID)
+}
+
+// edited reports whether a later run of a job has other questions or options.
+func (j *Job) edited(ctx context.Context, first, later string) (bool, error) {
+	var runs [2]struct{ Table json.RawMessage }
+	if first == later {
+		return false, nil
+	}
+	for i, id := range []string{first, later} {
+		b, err := j.Client.Batch(ctx, id)
+		if err == nil {
+			err = json.Unmarshal(b.Raw, &runs[i])
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return !bytes.Equal(runs[0].Table, runs[1].Table), nil
 }
 
 // setBudget gives the budget of this command to the batch of an earlier one.

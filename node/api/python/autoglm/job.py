@@ -100,7 +100,11 @@ class Job:
         while more:
             page = self._nodes.call("GET", f"/v1/batches/{self.batch['id']}/rows?limit={PAGE_ROWS}&after={after}")
             if page["batch"] != self.batch["id"]:  # A correction or a retry has started another run.
-                self.batch, after = self._nodes.call("GET", "/v1/batches/" + page["batch"]), 0
+                newest = self._nodes.call("GET", "/v1/batches/" + page["batch"])
+                if newest.get("table") != self.batch.get("table"):
+                    self._end()
+                    raise ConflictError("somebody has changed the questions of the job", "call again", kind="conflict")
+                self.batch, after = newest, 0
                 self._watch(shown)
                 continue
             if "round" in self.batch["job"]:  # It has ended before it could fill any cell.
