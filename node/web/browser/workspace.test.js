@@ -223,7 +223,7 @@ const clipboard = (type, text = '') => page.evaluate(([name, data]) => {
 test('keys, copy and paste work as in a spreadsheet, and a job gets another column', async () => {
   const id = await startJob('Key\na\nb\nc\n', [{ column: 'echo', question: 'key {Key}' }]);
   await open(`#/batches/${id}`);
-  await has(3, 2, 'key c');
+  for (const [i, key] of ['a', 'b', 'c'].entries()) await has(i + 1, 2, `key ${key}`);
   await cell(1, 1).click();
   for (const key of ['Shift+ArrowDown', 'Shift+ArrowRight']) await page.keyboard.press(key);
   assert.equal(await clipboard('copy'), 'a\tkey a\nb\tkey b');

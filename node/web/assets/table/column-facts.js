@@ -8,15 +8,15 @@ import { accuracyText, distinctText, valueText } from './cells.js';
 
 /** @param {import('./model.js').Cascade} c */
 function predictionReport(c) {
-  const checked = (c.values ?? []).filter((v) => v.checked > 0);
+  const checked = (c.values ?? []).filter((v) => v.audited > 0);
   return h('section', {}, h('h3', {}, t('Predicted cells')),
     h('p', {}, t('The model was asked about {asked} of {cells} cells; {predicted} were predicted.',
-      { asked: c.asked, cells: c.cells, predicted: c.predicted })),
-    c.predicted > 0 && h('p', {}, t('With 95 % confidence, at least {share} of the cells agree with the model.',
+      { asked: c.cells - c.predicted_cells, cells: c.cells, predicted: c.predicted_cells })),
+    c.predicted_cells > 0 && h('p', {}, t('With 95 % confidence, at least {share} of the cells agree with the model.',
       { share: percent(Math.floor((c.bound || c.accuracy) * 100), 100) })),
     c.reason && h('p', { class: 'faint' }, serverText(c.reason)),
     checked.length > 0 && h('details', {}, h('summary', {}, t('Agreement for each value')), h('dl', { class: 'facts' },
-      checked.flatMap((v) => [h('dt', {}, valueText(v.value)), h('dd', {}, `${count(v.agreed)} / ${count(v.checked)}`)]))));
+      checked.flatMap((v) => [h('dt', {}, valueText(v.value)), h('dd', {}, `${count(v.agreed)} / ${count(v.audited)}`)]))));
 }
 
 /**

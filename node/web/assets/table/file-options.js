@@ -34,6 +34,6 @@ export function fileOptions(info, chosen, change) {
       rows.map((n) => [String(n), n ? t('Row {n}', { n }) : t('No header')]),
       (n) => ({ header_row: Number(n) || undefined, no_header: n === '0' || undefined }), false),
     !['xlsx', 'parquet'].includes(format) && select(t('Character set'), encoding,
-      [...new Set([encoding, ...encodings])].map((e) => [e, e.toUpperCase() || '–']), (value) => ({ encoding: value || undefined })),
+      [...new Set([encoding, ...encodings])].map((e) => [e, e.toUpperCase() || 'Unicode']), (value) => ({ encoding: value || undefined })),
   ];
 }

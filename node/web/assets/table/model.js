@@ -11,9 +11,9 @@ import { Rows, rowsOf } from './rows.js';
 /** @typedef {import('./rows.js').Row} Row */
 /** @typedef {import('./rows.js').RowPage} RowPage */
 /**
- * @typedef {{ column: string, accuracy: number, cells: number, asked: number, predicted: number,
+ * @typedef {{ column: string, accuracy: number, cells: number, predicted_cells: number,
  *   bound?: number, reason?: string,
- *   values?: { value: string, checked: number, agreed: number }[] }} Cascade
+ *   values?: { value: string, audited: number, agreed: number }[] }} Cascade
  * @typedef {import('../parts/job-status.js').Batch & { table: Recipe, table_notes?: string[],
  *   row_counts?: { doubtful: number }, job?: { cascades?: Cascade[],
  *     round?: { column?: string, lines: number, ended: number } } }} Job

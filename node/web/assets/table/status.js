@@ -32,7 +32,8 @@ export function progress(job, rate) {
 
 /**
  * Returns why a batch makes no progress or has failed, if that is so.
- * @param {import('../parts/job-status.js').Batch & { why?: { params?: Record<string, string> } }} job
+ * @param {import('../parts/job-status.js').Batch
+ *   & { why?: { params?: Record<string, string> } }} job
  */
 export function obstacle(job) {
   const error = job.errors?.data[0];
