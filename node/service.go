@@ -111,7 +111,8 @@ func (s *service) Status(ctx context.Context) api.Status {
 func (s *service) shippedOnly(ctx context.Context, own []api.EngineStatus) bool {
 	shipped := false
 	other := func(e api.EngineStatus) bool {
-		is := slices.Contains(e.Models, s.shipped)
+		// A model that has replaced the shipped one has its name as an alias.
+		is := slices.Contains(e.Models, s.shipped) && !slices.Contains(e.Aliases, s.shipped)
 		shipped = shipped || is
 		return !is && slices.Contains(e.Endpoints, task.EndpointChat)
 	}

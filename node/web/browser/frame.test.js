@@ -18,7 +18,7 @@ test('a browser signs in with a key', async () => {
   assert.equal(await page.evaluate(() => document.cookie), '', 'scripts cannot read the cookie');
   assert.ok(!JSON.stringify(await page.context().storageState()).includes(given.key.slice(-20)), 'the browser does not keep the key');
   await open('#/audit', page);
-  await page.getByRole('row', { name: /refused sign-in default invalid key/ }).waitFor();
+  await page.getByRole('row', { name: /refused sign-in default invalid key/ }).first().waitFor();
   await page.context().close();
 });
 

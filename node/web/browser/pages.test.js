@@ -107,7 +107,9 @@ test('documents are read and asked, and their markup stays text', async () => {
 });
 
 test('a report and a question say that the engine is down, and can be stopped', async () => {
-  const engine = createServer((_, res) => res.setHeader('Content-Type', 'application/json').end('{"data":[{"id":"gone"}]}'));
+  // One body answers both the request for the models and the test request of the node.
+  const body = JSON.stringify({ data: [{ id: 'gone' }], choices: [{ message: { content: 'Yes' }, finish_reason: 'stop' }] });
+  const engine = createServer((_, res) => res.setHeader('Content-Type', 'application/json').end(body));
   await new Promise((resolve) => engine.listen(0, '127.0.0.1', resolve).unref());
   const url = `http://127.0.0.1:${engine.address().port}`;
   await api('POST', 'engines', { name: 'gone', spec: { url, models: ['gone'], default: false } });
@@ -125,6 +127,7 @@ test('a report and a question say that the engine is down, and can be stopped', 
     await shows('This was cancelled.');
   }
   await api('DELETE', 'engines/gone');
+  await until(async () => (await api('GET', 'engines')).engines.every((e) => e.name !== 'gone'));
 });
 
 test('with only the shipped model, the first page offers its jobs and a real model', async () => {

@@ -16,6 +16,8 @@ import { trouble } from './notice.js';
 
 /** @typedef {{ reference: string, bytes: number, tested: boolean }} Recommended */
 
+const shippedName = 'tinyglm';
+
 /**
  * The questions are those of cmd/glm-worker/model/README.md. The model knows them only in English.
  * @type {[title: string, column: string, question: string, example: string][]}
@@ -56,6 +58,15 @@ function pullProgress(pull) {
     h('p', { class: 'faint' }, t('You can leave this page. The shipped model answers until the new one is ready.'))];
 }
 
+/**
+ * A model from a hub gets its own name. A file on the node would keep that of the shipped model.
+ * @param {string} path
+ */
+function specOf(path) {
+  if (!path.startsWith('/')) return { path };
+  return { path, models: [path.replace(/(\.gguf|\/+)$/, '').replace(/.*\//, '')], aliases: [shippedName] };
+}
+
 /** The new model is swapped in, so that the shipped one no longer takes tasks without a model. */
 function pullForm() {
   const choice = h('select', { name: 'choice' }, h('option', { value: '' }, t('Another model…')));
@@ -79,7 +90,7 @@ function pullForm() {
       choice.value = first?.reference ?? '';
       chosen();
     }
-    engine = (engines.find((e) => e.models.includes('tinyglm')) ?? engines[0])?.name ?? 'embedded';
+    engine = (engines.find((e) => e.models.includes(shippedName)) ?? engines[0])?.name ?? 'embedded';
     const changes = engines.map((e) => e.change).filter(Boolean);
     const [running, failed] = ['running', 'failed'].map((state) => changes.find((c) => c.state === state));
     form.hidden = Boolean(running);
@@ -94,7 +105,7 @@ function pullForm() {
     try {
       const path = choice.value || input.value.trim();
       if (!path.includes('/')) throw new Problem(t('This is not the name of a model. Write it like OWNER/REPO.'), { field: 'path' });
-      await send('POST', `${at('engines', engine)}/swap`, { node: 'all', spec: { path } });
+      await send('POST', `${at('engines', engine)}/swap`, { node: 'all', spec: specOf(path) });
       refresh();
     } catch (err) {
       showError(form, errors, err, { [engine]: 'path' });
