@@ -76,6 +76,6 @@ export function progressOf(b) {
   const c = countsOf(b);
   if (!c) return [];
   const values = { done: c.answered + c.warning, n: c.total };
-  return [h('progress', { value: values.done, max: c.total || 1, 'aria-label': t('Progress') }), ' ',
+  return [h('progress', { class: 'wide-only', value: values.done, max: c.total || 1, 'aria-label': t('Progress') }), ' ',
     b.table ? t('{done} of {n} {n|row|rows}', values) : t('{done} of {n} {n|request|requests}', values)];
 }
