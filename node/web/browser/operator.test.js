@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
 import descriptions from '../assets/zh/settings.js';
-import { api, base, check, chinesePage, given, markup, newPage, open, page, shows, signIn, useBrowser } from './helpers.js';
+import { api, base, check, chinesePage, given, markup, newPage, open, page, shows, signIn, until, useBrowser } from './helpers.js';
 
 /** @param {string} name @param {import('playwright-core').Page} [p] */
 const press = (name, p = page) => p.getByRole('button', { name, exact: true }).click();
@@ -23,6 +23,7 @@ useBrowser(async () => {
   const waiting = Array.from({ length: 300 }, (_, i) => JSON.stringify({ task_id: `later-${i}`, prompt: `later ${i}`, not_before: later, metadata: { job: 'third' } })).join('\n');
   await api('POST', 'tasks', waiting, 'application/x-ndjson');
   await api('POST', 'tasks', { task_id: markup.replaceAll('/', ''), prompt: markup, system: markup, metadata: { job: markup } });
+  for (let i = 0; i < 12; i++) await until(async () => (await api('GET', `tasks/bad-${i}`)).state === 'failed');
 });
 
 test('an id finds its task', async () => {
@@ -152,7 +153,7 @@ test('a schedule is created, run, and copied; a mistake creates nothing', async 
   await page.getByLabel('Cron expression').fill('0 25 * * *');
   await page.getByRole('button', { name: 'Create', exact: true }).click();
   await page.getByRole('dialog').getByText('it may be 0 to 23').waitFor();
-  assert.equal((await api('GET', 'schedules')).schedules.length, 1);
+  await assert.rejects(api('GET', 'schedules/nightly-2'), /404/);
   await page.getByLabel('Cron expression').fill('0 7 * * *');
   await page.getByRole('button', { name: 'Create', exact: true }).click();
   await page.getByRole('heading', { name: 'nightly-2' }).waitFor();
@@ -237,12 +238,12 @@ test('usage has the cost of an engine, and the playground says when the engine i
   await press('Send');
   await page.locator('.notice.bad').waitFor();
   await press('Cancel');
-  await shows(/The task was cancelled|connection refused/);
+  await shows('The task was cancelled');
   await api('DELETE', 'engines/priced?node=node-1');
 
   const yesterday = new Date(Date.now() - 86_400_000).toISOString().slice(0, 10);
   await open(`#/usage?from=${yesterday}`);
-  await page.getByRole('row', { name: /^priced 1 0 1,500 20 0.003 USD/ }).waitFor();
+  await page.getByRole('row', { name: /^priced 2 0 1,500 20 0.003 USD/ }).waitFor(); // with the cancelled task
   await page.locator('ag-chart', { hasText: 'Cost per day' }).waitFor();
   await page.getByLabel('First day').fill('2999-01-01');
   await press('Show');

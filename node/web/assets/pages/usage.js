@@ -96,7 +96,7 @@ class Usage extends AdminPage {
   }
 }
 
-/** @param {Row[]} rows @param {'tasks' | 'prompt_tokens' | 'completion_tokens' | 'cost'} name */
+/** @param {Row[]} rows @param {Exclude<keyof Row, Group | 'currency'>} name */
 const sum = (rows, name) => rows.reduce((n, row) => n + row[name], 0);
 
 /** @param {Row} row */
@@ -133,6 +133,18 @@ function chartsOf(daily) {
   }));
 }
 
+/**
+ * Adds the tasks without a price to the first row with one, so that a group appears only once.
+ * @param {Row[]} rows of one group, one for each currency
+ */
+function joinUnpriced(rows) {
+  const [first, ...others] = rows.filter(isPriced);
+  if (!first) return rows;
+  const joined = rows.filter((row) => !others.includes(row));
+  return [{ ...first, tasks: sum(joined, 'tasks'), failed: sum(joined, 'failed'),
+    prompt_tokens: sum(joined, 'prompt_tokens'), completion_tokens: sum(joined, 'completion_tokens') }, ...others];
+}
+
 /** @param {Row[]} rows @param {Group} group */
 function tableOf(rows, group) {
   const table = dataTable({ label: t('Usage'), key: (/** @type {Row} */ row) => `${row[group]} ${row.currency}`, columns: [
@@ -143,7 +155,7 @@ function tableOf(rows, group) {
     { title: t('Output tokens'), cell: (row) => count(row.completion_tokens), class: 'number' },
     { title: t('Cost'), cell: (row) => (isPriced(row) ? cost(row.cost, row.currency) : '–'), class: 'number' },
   ] });
-  table.rows = rows;
+  table.rows = [...Map.groupBy(rows, (row) => row[group]).values()].flatMap(joinUnpriced);
   return table;
 }
 
