@@ -12,6 +12,7 @@ import { isComposing } from './grid.js';
 import { completions, formOf, questionOf, withQuestion } from './recipe.js';
 
 const namesMax = 12; // that are offered at once
+export const openColumn = /(?<!\{)\{\}/; // A template leaves the column open.
 
 /** Returns the position of the question that an error names. @param {unknown} err */
 export function questionIn(err) {
@@ -138,7 +139,7 @@ export function columnForm(model, index, saved, problem) {
   const show = (/** @type {unknown} */ err) => {
     const p = problemOf(err);
     const type = values().type;
-    const blank = question.value.search(/(?<!\{)\{\}/); // A template leaves the column open.
+    const blank = question.value.search(openColumn);
     if (blank >= 0 && p.field.endsWith('question')) {
       showError(form, errors, new Problem(t('Choose the column that the question is about.'), { field: 'question' }));
       question.setSelectionRange(blank + 1, blank + 1);

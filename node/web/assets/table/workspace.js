@@ -20,7 +20,7 @@ import { ended, jobID, nameOf } from '../parts/job-status.js';
 import { trouble } from '../parts/notice.js';
 import { CellBar } from './cell-bar.js';
 import { gridCell, header, typeOf, valueText, widthOf } from './cells.js';
-import { questionIn } from './column-form.js';
+import { openColumn, questionIn } from './column-form.js';
 import { ColumnPanel } from './column-panel.js';
 import { Commands } from './commands.js';
 import { fileOptions } from './file-options.js';
@@ -347,7 +347,9 @@ export class Workspace extends HTMLElement {
     if (!head) return;
     if (model.unrun) {
       const trying = model.trial && !ended(model.trial);
-      fill(this.#estimate, model.refusal ? h('span', { class: 'is-failed' }, explain(model.refusal))
+      const blank = model.recipe.questions?.[questionIn(model.refusal) ?? -1]?.question.match(openColumn);
+      const refusal = model.refusal && (blank ? t('Choose the column that the question is about.') : explain(model.refusal));
+      fill(this.#estimate, refusal ? h('span', { class: 'is-failed' }, refusal)
         : trying ? t('Trying…') : estimateText(model.estimate));
       fill(this.#runButtons, model.job && this.#button(t('Discard changes'), () => model.setRecipe(undefined), { class: 'quiet' }),
         this.#button(t('Try {n} rows', { n: triedRows }), () => this.#try()),
