@@ -41,14 +41,15 @@ test('the list counts rows, has each job once, and renames and deletes it', asyn
   await page.getByRole('dialog').getByLabel('Name').fill('x'.repeat(201));
   await page.keyboard.press('Enter');
   await page.locator('dialog [aria-invalid=true]').waitFor();
-  await page.getByRole('dialog').getByLabel('Name').fill(markup);
+  await page.getByRole('dialog').getByLabel('Name').fill(`Renamed ${markup}`);
   await page.keyboard.press('Enter');
-  await shows(markup);
+  const renamed = page.getByRole('row').filter({ hasText: `Renamed ${markup}` });
+  await renamed.waitFor();
   await checkBoth('jobs', 'progress');
 
-  await page.getByRole('row').filter({ hasText: markup }).getByRole('button', { name: 'Delete…' }).click();
+  await renamed.getByRole('button', { name: 'Delete…' }).click();
   await page.getByRole('button', { name: 'Delete', exact: true }).click();
-  await page.getByRole('row').filter({ hasText: markup }).waitFor({ state: 'detached' });
+  await renamed.waitFor({ state: 'detached' });
   await assert.rejects(api('GET', `batches/${partial.id}`), /404/);
 
   await page.getByRole('row', { name: /^echo/ }).getByRole('button', { name: 'Run on a file…' }).click();

@@ -86,7 +86,7 @@ function pullForm() {
     if (!engine) {
       const first = recommended.find((r) => r.tested) ?? recommended[0];
       choice.prepend(...recommended.map((r) => h('option', { value: r.reference, translate: 'no' },
-        `${r.reference} (${bytes(r.bytes)}${r.tested ? '' : `, ${t('not tested')}`})`)));
+        `${r.reference.replace(/.*\//, '')} (${bytes(r.bytes)}${r.tested ? '' : `, ${t('not tested')}`})`)));
       choice.value = first?.reference ?? '';
       chosen();
     }
