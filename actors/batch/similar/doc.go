@@ -3,7 +3,7 @@
 //	cells ──► Values ──► keys ──► equal keys are the same, without a question
 //	                      │
 //	                      ├──► index of n-grams, words and initials ──┐
-//	                      └──► sketches of embeddings ────────────────┴──► candidates, with a score
+//	                      └──► sketches of embeddings ────────────────┴──► scored candidates
 //	                                                                          │
 //	      Merge: groups in one table   ◄── rounds of questions about pairs ◄──┘
 //	      Match: counterparts in another table
