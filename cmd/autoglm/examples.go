@@ -345,7 +345,7 @@ autoglm eval labelled.csv --recipe topics.yaml --truth topic=category --min-accu
 autoglm table customers.csv --ask 'country=Country code of {City}' --out clean.csv
 autoglm table customers.csv --ask 'phone_e164=Write {Phone} in E.164 format' --sample 20
 autoglm table mails.xlsx --ask 'Classify: {Text}' --columns 'topic; urgency: 1-5' --out done.xlsx
-autoglm table mails.csv --ask 'Classify: {Text}' --columns 'topic: billing|technical|other' --accuracy 0.95
+autoglm table mails.csv --ask 'Is this spam? {Text}' --columns 'spam: boolean' --accuracy 0.95
 autoglm table mails.csv --ask 'Read: {Text}' --columns 'due: date' --accuracy 0.95 --first-model small
 autoglm table shops.csv --ask 'city=City of {Address}' --ask 'state=State of {city}' --save-recipe places.yaml
 autoglm table invoices/ --ask 'total=Total of this invoice: {text}' --ocr-model glm-ocr --out totals.csv

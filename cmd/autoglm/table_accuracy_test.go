@@ -18,6 +18,7 @@ import (
 	"github.com/open-autoglm/autoglm/cmd/autoglm/internal/cli"
 	"github.com/open-autoglm/autoglm/node"
 	"github.com/open-autoglm/autoglm/node/api/client"
+	"github.com/open-autoglm/autoglm/persistence/fault"
 )
 
 var topicWord = regexp.MustCompile(`(billing|other) \d+`)
@@ -123,7 +124,8 @@ func TestTableWithAccuracy(t *testing.T) {
 		"out of order":                             {"--accuracy", "0.9", "--first-model", "small", "--model", "broken"},
 	} {
 		_, _, err := x.run(t.Context(), "", x.topicArguments(150, flags...)...)
-		require.ErrorContains(t, err, message)
+		require.Error(t, err, message)
+		require.Contains(t, fault.Shown(err), message)
 	}
 }
 

@@ -203,8 +203,8 @@ func (e *UnknownError) Error() string { return e.text }
 // unknown is the error of a name that no column has. hint is tablefile.Source.Hint.
 func unknown(name string, columns []string, hint string) *fault.Error {
 	near := parse.Nearest(name, columns)
-	err := fault.New(fault.Invalid, "table.ask", fieldQuestion, "%w",
-		&UnknownError{fmt.Sprintf("names the column %.100q, which the table does not have", name), near})
+	err := &fault.Error{Kind: fault.Invalid, Op: "table.ask", Key: fieldQuestion,
+		Err: &UnknownError{fmt.Sprintf("names the column %.100q, which the table does not have", name), near}}
 	if near != "" {
 		return err.WithRemedy("did you mean {%s}?", shownName(near))
 	}

@@ -125,6 +125,8 @@ type Table struct {
 	Cache  string `json:"cache,omitempty"`  // name of a separate part of the cache
 	Sample int    `json:"sample,omitempty"` // only so many rows from all over the table
 
+	RowNumbers []uint64 `json:"row_numbers,omitempty"` // only these rows, from 1
+
 	Confidence bool `json:"confidence,omitempty"` // add a column NAME_confidence for each choice
 
 	Evaluate *KnownAnswers `json:"evaluate,omitempty"` // only rows with a known answer; see Client.Evaluation

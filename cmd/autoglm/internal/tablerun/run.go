@@ -157,6 +157,9 @@ func (j *Job) ask(ctx context.Context) (c Count, err error) {
 // request returns the table object for the uploaded cells.
 func (j *Job) request() (*client.Table, error) {
 	t := *j.Table
+	if len(t.RowNumbers) > 0 {
+		return nil, fault.New(fault.Invalid, "table.ask", "row_numbers", "works only in the API").WithRemedy("remove it, or use --sample")
+	}
 	t.Sheet, t.HeaderRow, t.NoHeader, t.Encoding, t.Reuse = "", 0, false, "", true
 	b, err := json.Marshal(t)
 	if err != nil {
