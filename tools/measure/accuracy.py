@@ -93,7 +93,8 @@ def node(binary: str, engine: dict[str, Any], folder: pathlib.Path) -> Iterator[
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"
     config, log = folder / "autoglm.yaml", folder / "node.log"
-    config.write_text(json.dumps({"engines": [engine, {"url": "embedded", "path": EMBEDDING_MODEL}]}))
+    embedding = {"url": "embedded", "name": "vectors", "path": EMBEDDING_MODEL}
+    config.write_text(json.dumps({"engines": [engine, embedding]}))
     command = [binary, "serve", "--config", str(config), "--http", address, "--data-dir", str(folder / "data")]
     requests = {"chat/completions": {"model": "chat", "messages": [{"role": "user", "content": "Hi"}], "max_tokens": 1},
                 "embeddings": {"model": EMBEDDING_MODEL, "input": "Hi"}}
