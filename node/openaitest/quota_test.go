@@ -84,7 +84,7 @@ func TestAQuotaOfBytes(t *testing.T) {
 		return do("GET", "/v1/tasks/big?wait=20s", nil, nil) != 200 || do("DELETE", "/v1/tasks/big", nil, nil) != 204
 	}, 20*time.Second, 10*time.Millisecond, "the node hears of the quota")
 	require.Contains(t, p.Detail, "the limit is 1000 bytes for tasks, results and files, and 900 more do not fit")
-	require.Contains(t, p.Remedy, "DELETE /v1/tasks/{id}")
+	require.Contains(t, p.Remedy, "delete tasks, jobs and files")
 	res := call(t, n, "POST", "/v1/tasks", big, nil)
 	require.Equal(t, 429, res.StatusCode)
 	require.NotEmpty(t, res.Header.Get("Retry-After"))
