@@ -142,7 +142,7 @@ func TestOpenAIsRoutesAreDescribed(t *testing.T) {
 		{"post", "/v1/batches/{id}/pause", "", "", "request_counts"},
 		{"post", "/v1/batches/{id}/resume", "", "", "request_counts"},
 		{"post", "/v1/batches/{id}/priority", inJSON, "priority", "request_counts"},
-		{"post", "/v1/batches/{id}/retry", "", "", "request_counts"},
+		{"post", "/v1/batches/{id}/retry", inJSON, "table", "request_counts"},
 	} {
 		op, ok := doc.Paths[r.path][r.method]
 		require.True(t, ok, "%s %s", r.method, r.path)
